@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.core.model import DeletedResource, LiveResource
+from driftwarden.core.model import ABSENT, DeletedResource, LiveResource
 from driftwarden.core.property_paths import replace_value
 from driftwarden.keep.sam import expand_sam
 from driftwarden.state.template.inputs import Lookups, StackInputs
@@ -615,6 +615,18 @@ def test_switch_that_only_the_api_has_is_left_out(shop: Shop) -> None:
     shop.deploy(declare("Orders", "DynamoDB::Table", "BillingMode: PAY_PER_REQUEST"))
     shop.edit("Orders", {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}})
     assert shop.keep() == ["+StreamSpecification:", "+StreamViewType: KEYS_ONLY"]
+
+
+def test_strategy_that_replaces_a_launch_type_is_kept_with_it(shop: Shop) -> None:
+    shop.deploy(declare("Web", "ECS::Service", "TaskDefinition: web:1", "LaunchType: FARGATE"))
+    # A scan reports the launch type, but not this strategy.
+    strategy = [{"CapacityProvider": "FARGATE", "Weight": 1, "Base": 0}]
+    shop.edit("Web", {"LaunchType": ABSENT, "CapacityProviderStrategy": strategy})
+    assert shop.keep()[:3] == [
+        "-LaunchType: FARGATE",
+        "+CapacityProviderStrategy:",
+        "+- CapacityProvider: FARGATE",
+    ]
 
 
 def test_dependent_field_keeps_its_undeployed_change(shop: Shop) -> None:

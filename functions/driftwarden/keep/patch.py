@@ -130,7 +130,7 @@ class Patcher:
             if items:
                 self._patch(items)
         except TemplateError:
-            return Refusal("The file would not be a valid template with this value")
+            return Refusal("No edit was found that declares this value and leaves the template valid")
         except Refusal as refusal:
             # A shared parameter, mapping entry or anchor can change if all of its values were edited alike.
             others = [item for item in self._pending if item not in items]
