@@ -406,9 +406,10 @@ def test_identifier_in_another_property_does_not_excuse_a_new_one(shop: Shop) ->
     assert "MAIL: post-prod" in shop.run().out
 
 
-def test_identifier_in_an_encoded_script_reaches_no_other_stack(shop: Shop) -> None:
+@pytest.mark.parametrize("script", ["aws s3 ls --region us-east-1", "echo Zürich; ping us-east-1"])
+def test_identifier_in_an_encoded_script_reaches_no_other_stack(shop: Shop, script: str) -> None:
     deploy_worker(shop)
-    shop.edit("Worker", {"Description": b64encode(b"aws s3 ls --region us-east-1").decode()})
+    shop.edit("Worker", {"Description": b64encode(script.encode()).decode()})
     assert "would get this stack's value of AWS::Region." in shop.refuse(stack="Storefront")
 
 

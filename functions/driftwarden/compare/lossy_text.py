@@ -61,7 +61,7 @@ def list_lossy_forms(text: str) -> set[str]:
 def _restore_string(declared: str, live: Any) -> str:
     if original := next((text for text in _iter_texts(live) if declared in list_lossy_forms(text)), None):
         return original
-    if decoded := _decode_base64(declared):
+    if decoded := decode_base64_text(declared):
         restored = _restore_string(decoded, live)
         return declared if restored == decoded else base64.b64encode(restored.encode()).decode()
     document = _parse_document(declared)
@@ -94,7 +94,7 @@ def _iter_texts(value: Any) -> Iterator[str]:
     """Yield all keys and strings, including those inside embedded JSON documents and Base64 text."""
     if isinstance(value, str):
         yield value
-        if decoded := _decode_base64(value):
+        if decoded := decode_base64_text(value):
             yield decoded
         value = _parse_document(value)
     if isinstance(value, Mapping):
@@ -103,7 +103,7 @@ def _iter_texts(value: Any) -> Iterator[str]:
         yield from _iter_texts(item)
 
 
-def _decode_base64(text: str) -> str:
+def decode_base64_text(text: str) -> str:
     """Return the text that `Fn::Base64` encoded, such as user data, or "" if `text` is anything else."""
     try:
         return base64.b64decode(text).decode() if _BASE64.fullmatch(text) else ""

@@ -21,8 +21,6 @@ from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.secrets.entropy import is_opaque
 
 _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSettings)/|Environment/\d")
-_SHORT_TOKENS: Final = re.compile(r"(\b(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)\w{3,7}\b\W?){2}")
-"""Matches a password whose symbols split it into parts that are too short to be opaque, such as `xK9#mP2`."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -102,9 +100,11 @@ def check_variables(item: Candidate, remove_identifiers: Callable[[str], str]) -
     declared = set(iter_strings(difference.expected))
     for path, value in iter_leaves(difference.live, difference.path):
         is_new = isinstance(value, str) and value not in declared and not item.is_named
-        if not (is_new and _VARIABLE_PATH.search("/".join(map(str, path)))):
-            continue
-        if is_opaque(text := remove_identifiers(value)) or _SHORT_TOKENS.search(text):
+        if (
+            is_new
+            and _VARIABLE_PATH.search("/".join(map(str, path)))
+            and is_opaque(remove_identifiers(value))
+        ):
             step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
             raise Refusal("The variable has an opaque value, which could be a credential", step)
 

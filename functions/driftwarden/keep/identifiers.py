@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from base64 import b64decode
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -12,6 +11,7 @@ from enum import IntEnum, auto
 from functools import cached_property
 from typing import Any, Final
 
+from driftwarden.compare.lossy_text import decode_base64_text
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
@@ -30,6 +30,7 @@ _ATTRIBUTE: Final = re.compile(r"(?=.*\d).{12}")
 _SECOND_VALUE: Final = re.compile(r"Second\w+")
 """The names, ids, imports and parameter values that the second stack is given."""
 _SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
+"""Matches a command or an assignment. A short name can be valid Base64 by chance, but decodes to neither."""
 _MIN_STACK_NAME_LENGTH: Final = 6
 _SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
 """Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
@@ -243,9 +244,5 @@ def _list_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
 
 def _decode_script(text: str) -> str:
     """Return the script that a Base64 text such as `UserData` encodes, or else the text itself."""
-    try:
-        script = b64decode(text, validate=True).decode("ascii")
-    except ValueError:
-        return text
-    # A short name can be valid Base64 by chance.
+    script = decode_base64_text(text)
     return script if _SCRIPT.search(script) else text

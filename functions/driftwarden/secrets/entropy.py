@@ -44,6 +44,8 @@ _NOT_WORDS: Final = re.compile(
 )
 _GROUPS: Final = re.compile(r"\b[^\W_]{4,7}([- ][^\W_]{4,7}){3}|(\b(?=\w*\d)(?=\w*[A-Za-z])\w{4,7}\b\W?){3}")
 """Matches a passphrase or a licence key, such as `correct-horse-battery-staple` or `A1B2-C3D4-E5F6`."""
+_SHORT_TOKENS: Final = re.compile(r"(\b(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)\w{3,7}\b\W?){2}")
+"""Matches a password whose symbols split it into parts that are too short for `_TOKEN`, such as `xK9#mP2`."""
 
 _USER_NAME: Final = re.compile(r"(?:user|username|userid|login|loginname|usr|uid|email|emailaddress)s?")
 _HOST_NAME: Final = re.compile(r"(?:host|hostname|endpoint|server|address|domain)s?")
@@ -66,7 +68,8 @@ def is_distinctive(text: str, *, is_no_echo: bool = False) -> bool:
 
 def is_opaque(text: str) -> bool:
     """Return whether a text has a part that is no word or number, and so could be a credential."""
-    return bool(_GROUPS.search(text)) or any(map(_NOT_WORDS.match, _TOKEN.findall(text)))
+    has_short_parts = _GROUPS.search(text) or _SHORT_TOKENS.search(text)
+    return bool(has_short_parts) or any(map(_NOT_WORDS.match, _TOKEN.findall(text)))
 
 
 def is_maskable(text: str) -> bool:

@@ -86,13 +86,14 @@ def follows(*fields: str, paths: tuple[str, ...], evidence: str) -> Dependency:
     )
 
 
-def excluded_by(field: str, *, paths: tuple[str, ...], evidence: str) -> Dependency:
-    """Declare fields that are removed when `field` is given a value."""
+def excluded_by(field: str, *, paths: tuple[str, ...], evidence: str, value: Any = ABSENT) -> Dependency:
+    """Declare fields that are removed, or set to `value`, when `field` is given a value."""
     return Dependency(
         paths,
         on=(field,),
         when=lambda properties: is_set(properties, field),
         reason=f"it cannot be combined with {field.rpartition('.')[2]}",
+        value=value,
         evidence=evidence,
     )
 

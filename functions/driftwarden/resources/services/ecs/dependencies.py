@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import Properties
-from driftwarden.resources.spec.dependencies import Dependency, get_number, is_set, only_with
+from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, only_with
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, UNDOCUMENTED
@@ -44,13 +44,9 @@ CLUSTER_DEPENDENCIES: Final = (
 )
 
 SERVICE_DEPENDENCIES: Final = (
-    Dependency(
-        ("CapacityProviderStrategy",),
-        on=("LaunchType",),
-        when=lambda service: is_set(service, "LaunchType") and is_set(service, "CapacityProviderStrategy"),
-        reason="a service has either a launch type or a strategy",
-        value=[],
-        evidence="CreateService reference",
+    # UpdateService reference: an empty strategy returns a service to its launch type.
+    excluded_by(
+        "LaunchType", paths=("CapacityProviderStrategy",), value=[], evidence="CreateService reference"
     ),
     Dependency(
         ("AvailabilityZoneRebalancing",),
