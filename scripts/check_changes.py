@@ -38,7 +38,7 @@ SUITES: Final = {
     ),
     "driftwarden/predeploy": "unit/predeploy cloudformation/test_predeploy handlers/test_predeploy",
     "driftwarden/remediation": "unit/remediation/test_ lifecycle/test_accepts lifecycle/test_re",
-    "driftwarden/remediation/approval": "unit/remediation/approval handlers/gate",
+    "driftwarden/gate": "unit/remediation/approval handlers/gate",
     "driftwarden/reports": "unit/reports handlers/test_next_steps",
     "driftwarden/reports/storage": "unit/reports/test_ handlers/test_concurrent handlers/test_snapshots",
     "driftwarden/resources": "unit/resources unit/compare registry",

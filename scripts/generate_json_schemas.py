@@ -14,9 +14,9 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.event import FindingEvent
 from driftwarden.fleet.report import FleetReport
+from driftwarden.gate import documents
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.sinks.eventbridge import EventDetail
-from driftwarden.remediation.approval import documents
 from driftwarden.reports.document import ScanReport
 
 DOCUMENT_MODELS: Final[dict[str, type[VersionedModel]]] = {

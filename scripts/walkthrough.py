@@ -17,10 +17,10 @@ from textwrap import indent
 from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.gate.documents import RunStatus
+from driftwarden.gate.notification_text import render_approval_text, render_outcome_text
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.text import format_alert_text
-from driftwarden.remediation.approval.documents import RunStatus
-from driftwarden.remediation.approval.notification_text import render_approval_text, render_outcome_text
 from scripts.polling import poll
 from scripts.sample_stack import EDITED_VALUES, TEMPLATE, SampleStack
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from driftwarden.core.errors import DeadlineExceededError, GateError, UnverifiedInvocationError
-from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES
+from driftwarden.gate.execution_verifier import EXECUTE_STATES
 from runtime.gate import GateEnvironment
 
 MAX_BATCH_MILLISECONDS: Final = 540_000

@@ -7,11 +7,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.errors import UnverifiedInvocationError
-from driftwarden.remediation.approval.documents import Decision, PlanDocument
-from driftwarden.remediation.approval.execution_verifier import EXECUTE_STATES
-from driftwarden.remediation.approval.executor import PlanExecutor
-from driftwarden.remediation.approval.masked_values import load_masked_value_check
-from driftwarden.remediation.approval.rules import matches_plan
+from driftwarden.gate.documents import Decision, PlanDocument
+from driftwarden.gate.execution_verifier import EXECUTE_STATES
+from driftwarden.gate.executor import PlanExecutor
+from driftwarden.gate.masked_values import load_masked_value_check
+from driftwarden.gate.rules import matches_plan
 from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
 from runtime.gate import GateEnvironment, RunInput, dispatch_step

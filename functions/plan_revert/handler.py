@@ -10,14 +10,14 @@ from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId, StackState
-from driftwarden.remediation.approval.documents import Verification, VerificationStatus
-from driftwarden.remediation.approval.execution_verifier import VERIFY_STATE
-from driftwarden.remediation.approval.executor import check_approved, list_stale_paths
-from driftwarden.remediation.approval.masked_values import digest_masked_values
-from driftwarden.remediation.approval.notification_text import render_nested_advice
-from driftwarden.remediation.approval.review import build_review
-from driftwarden.remediation.approval.rules import build_plan_document, verify_resources
-from driftwarden.remediation.approval.scope import limit_plan, limit_scan, resolve_findings
+from driftwarden.gate.documents import Verification, VerificationStatus
+from driftwarden.gate.execution_verifier import VERIFY_STATE
+from driftwarden.gate.executor import check_approved, list_stale_paths
+from driftwarden.gate.masked_values import digest_masked_values
+from driftwarden.gate.notification_text import render_nested_advice
+from driftwarden.gate.review import build_review
+from driftwarden.gate.rules import build_plan_document, verify_resources
+from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.plan_models import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.remaining import list_remaining_drift
 from driftwarden.secrets import LiveResolver

@@ -9,7 +9,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import GateError
-from driftwarden.remediation.approval.keys import build_run_name
+from driftwarden.gate.keys import build_run_name
 from runtime.gate import GateEnvironment
 
 

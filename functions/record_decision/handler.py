@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
-from driftwarden.remediation.approval.audit_store import AuditStore
-from driftwarden.remediation.approval.documents import ApprovalRequest, Decision
-from driftwarden.remediation.approval.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
-from driftwarden.remediation.approval.keys import build_run_name
-from driftwarden.remediation.approval.rules import (
+from driftwarden.gate.audit_store import AuditStore
+from driftwarden.gate.documents import ApprovalRequest, Decision
+from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
+from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.rules import (
     DecisionRequest,
     build_already_decided_error,
     build_decision,

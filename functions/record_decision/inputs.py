@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from driftwarden.remediation.approval.documents import PLAN_PREFIX_PATTERN
+from driftwarden.gate.documents import PLAN_PREFIX_PATTERN
 from runtime.gate import Actor, GateEvent, Reason
 
 

@@ -11,8 +11,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
-from driftwarden.remediation.approval.audit_store import compute_decision_digest
-from driftwarden.remediation.approval.documents import ApprovalRequest, Decision
+from driftwarden.gate.audit_store import compute_decision_digest
+from driftwarden.gate.documents import ApprovalRequest, Decision
 
 _STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.core.errors import UnverifiedInvocationError
-from driftwarden.remediation.approval.documents import Decision
-from driftwarden.remediation.approval.execution_verifier import ExecutionInfo
+from driftwarden.gate.documents import Decision
+from driftwarden.gate.execution_verifier import ExecutionInfo
 from runtime.gate import GateEnvironment
 
 

@@ -10,15 +10,15 @@ from pydantic import ConfigDict, Field, model_validator
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
-from driftwarden.remediation.approval.documents import (
+from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
+from driftwarden.gate.documents import (
     SCHEMA_VERSION,
     ApprovalRequest,
     ResourceResult,
     RunOutcome,
     RunStatus,
 )
-from driftwarden.remediation.approval.rules import determine_run_status, reconcile_results
+from driftwarden.gate.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
 from runtime.gate import FreeText, GateEvent, RunInput
 

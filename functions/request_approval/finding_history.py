@@ -5,9 +5,9 @@ from __future__ import annotations
 from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnknownPlan
 from driftwarden.findings.lifecycle import mark_reverted
 from driftwarden.findings.store import load_history
-from driftwarden.remediation.approval.documents import RunOutcome, RunStatus
-from driftwarden.remediation.approval.event_log import log_outcome
-from driftwarden.remediation.approval.rules import list_in_sync
+from driftwarden.gate.documents import RunOutcome, RunStatus
+from driftwarden.gate.event_log import log_outcome
+from driftwarden.gate.rules import list_in_sync
 from driftwarden.remediation.plan_models import RevertStatus
 from runtime.function import logger
 from runtime.gate import GateEnvironment

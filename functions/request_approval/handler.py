@@ -12,25 +12,25 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.notifications.sinks.chat import build_request_message
-from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
-from driftwarden.remediation.approval.documents import RunStatus
-from driftwarden.remediation.approval.event_log import log_request
-from driftwarden.remediation.approval.execution_verifier import (
+from driftwarden.gate.documents import RunStatus
+from driftwarden.gate.event_log import log_request
+from driftwarden.gate.execution_verifier import (
     APPROVAL_STATE,
     STOPPED_STATUSES,
     ExecutionInfo,
 )
-from driftwarden.remediation.approval.identity import look_up_execution_caller, parse_identity
-from driftwarden.remediation.approval.keys import build_request_name, build_run_name
-from driftwarden.remediation.approval.notification import (
+from driftwarden.gate.identity import look_up_execution_caller, parse_identity
+from driftwarden.gate.keys import build_request_name, build_run_name
+from driftwarden.gate.notification import (
     build_approval_notification,
     build_outcome_notification,
     build_waiting_notification,
     count_hidden_warnings,
 )
-from driftwarden.remediation.approval.notification_text import render_cause
-from driftwarden.remediation.approval.review import build_review, get_scope
+from driftwarden.gate.notification_text import render_cause
+from driftwarden.gate.review import build_review, get_scope
+from driftwarden.notifications.sinks.chat import build_request_message
+from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.plan_models import PlanContent
 from request_approval.events import (
     ApprovalRequestEvent,

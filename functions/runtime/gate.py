@@ -28,17 +28,17 @@ from driftwarden.core.finding_ids import FINDING_ID_PATTERN
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import REGION_PATTERN, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
-from driftwarden.notifications.sinks.sns import publish_notification
-from driftwarden.remediation.approval.audit_store import AuditStore, compute_decision_digest
-from driftwarden.remediation.approval.documents import PLAN_ID_PATTERN, Decision, DecisionType, PlanDocument
-from driftwarden.remediation.approval.execution_verifier import EnteredState, ExecutionVerifier
-from driftwarden.remediation.approval.identity import ApproverPolicy
-from driftwarden.remediation.approval.keys import build_plan_key, build_run_name
-from driftwarden.remediation.approval.masked_values import MaskedValueDigests
-from driftwarden.remediation.approval.notification import (
+from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
+from driftwarden.gate.documents import PLAN_ID_PATTERN, Decision, DecisionType, PlanDocument
+from driftwarden.gate.execution_verifier import EnteredState, ExecutionVerifier
+from driftwarden.gate.identity import ApproverPolicy
+from driftwarden.gate.keys import build_plan_key, build_run_name
+from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.notification import (
     NotificationLinks,
     build_rejected_invocation_notification,
 )
+from driftwarden.notifications.sinks.sns import publish_notification
 from runtime.function import (
     emit_deployment_metric,
     format_validation_error,

@@ -13,7 +13,7 @@ from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
 from driftwarden.core.deployment_outputs import APPROVALS_OUTPUT, OUTCOMES_OUTPUT
-from driftwarden.remediation.approval.execution_verifier import STOPPED_STATUSES
+from driftwarden.gate.execution_verifier import STOPPED_STATUSES
 
 from ..config.models import DeploymentConfig
 from ..iam import approval as approval_iam

@@ -14,9 +14,9 @@ from constructs import Construct
 
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
 from driftwarden.core.text_files import read_text
-from driftwarden.remediation.approval.permission_check import RevertGrants, digest_physical_id
-from driftwarden.remediation.approval.resource_arns import WILDCARD, ArnScope
-from driftwarden.remediation.approval.session_policy import build_grants
+from driftwarden.gate.permission_check import RevertGrants, digest_physical_id
+from driftwarden.gate.resource_arns import WILDCARD, ArnScope
+from driftwarden.gate.session_policy import build_grants
 from driftwarden.remediation.permissions import MULTI_REGION_TYPES, list_removal_actions, list_write_actions
 from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.state.schema import read_document

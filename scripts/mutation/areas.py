@@ -21,7 +21,7 @@ class Area:
 
 
 AREAS: Final = {
-    "gate": Area(("remediation/approval/*.py",), "tests/unit/remediation/approval"),
+    "gate": Area(("gate/*.py",), "tests/unit/gate"),
     "safeguards": Area(
         (
             "remediation/deleted_resources.py",

@@ -20,7 +20,7 @@ from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, describe_deployment
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.watched import WatchedStacks
-from driftwarden.remediation.approval.client import PlanRecord
+from driftwarden.gate.client import PlanRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import AWS_ERRORS

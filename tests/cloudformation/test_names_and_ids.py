@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.fleet.deployment import StackScanTarget
-from driftwarden.remediation.approval.client import ApprovalClient
+from driftwarden.gate.client import ApprovalClient
 from tests.cloudformation.conftest import CUSTOM, REGION, SHOP, Account
 from tests.support.cli import CliResult
 

@@ -17,7 +17,7 @@ from driftwarden.core.errors import StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.findings.model import SCAN_FAILURE_ID
-from driftwarden.remediation.approval.client import ApprovalClient
+from driftwarden.gate.client import ApprovalClient
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.cloudformation.conftest import QUEUE, REGION, SHOP, Account

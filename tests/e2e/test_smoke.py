@@ -16,7 +16,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.remediation.approval.identity import ApproverPolicy, parse_identity
+from driftwarden.gate.identity import ApproverPolicy, parse_identity
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from scripts.install.package import Package
 from scripts.install.stacks import Stack

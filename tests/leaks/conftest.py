@@ -66,7 +66,7 @@ def harness(
     monkeypatch.setattr(
         driftwarden.remediation.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
     )
-    monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
+    monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", ())
     with mock_aws():
         harness = LeakHarness(log, capsys, monkeypatch)
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", session.client("kms").create_key()["KeyMetadata"]["Arn"])

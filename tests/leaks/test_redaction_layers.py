@@ -191,7 +191,7 @@ CHANNELS = {
         invoke_gate("s3 results/", until="execute"),
         (
             "remediation/revert_worker.py:RevertWorker._redact",
-            "remediation/approval/executor.py:PlanExecutor._build_result",
+            "gate/executor.py:PlanExecutor._build_result",
         ),
         ("remediation/dry_run.py:redact_update_text",),
         fail_operation("UpdateResource", RESOLVED),

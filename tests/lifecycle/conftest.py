@@ -16,8 +16,8 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.gate.scope import build_selector
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
-from driftwarden.remediation.approval.scope import build_selector
 from driftwarden.remediation.plan_models import PlanContent, PlanItem, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.remediation.revert import Reverter

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.approval.scope import limit_plan
+from driftwarden.gate.scope import limit_plan
 from driftwarden.remediation.plan_models import PlanContent, PlanItem, PlanScope
 from driftwarden.remediation.risks import list_plan_warnings
 from driftwarden.remediation.text import render_revert_plan

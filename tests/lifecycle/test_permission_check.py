@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.approval.permission_check import RevertGrants, check_access
+from driftwarden.gate.permission_check import RevertGrants, check_access
 from driftwarden.remediation.plan_models import PlanContent, RevertStatus
 from driftwarden.remediation.planner import plan_stack
 from driftwarden.scan.stack import ScanSettings

@@ -17,7 +17,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.secrets import Redactor
 
 if TYPE_CHECKING:
-    from driftwarden.remediation.approval.client import ApprovalClient
+    from driftwarden.gate.client import ApprovalClient
 
 
 reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
@@ -31,7 +31,7 @@ def pass_gate(command: Callable[..., int]) -> Callable[..., int]:
     @wraps(command)
     def run(redactor: Redactor, /, **options: Any) -> int:
         # Imported lazily: it is slow to load and only these commands need it.
-        from driftwarden.remediation.approval.client import ApprovalClient
+        from driftwarden.gate.client import ApprovalClient
 
         clients, out = (
             Clients(profile=options["profile"]),
@@ -69,7 +69,7 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
     data, unless you name its finding's id. A CDK construct path in place of STACK selects that construct.
     """
     from driftwarden.cli.commands.revert_targets import build_selection
-    from driftwarden.remediation.approval.documents import SHORT_ID_LENGTH
+    from driftwarden.gate.documents import SHORT_ID_LENGTH
 
     response = client.request(build_selection(client, names, options), options["reason"])
     outcome, plan_id = response["outcome"], response["planId"][:SHORT_ID_LENGTH]
@@ -92,7 +92,7 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
 @pass_gate
 def show(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, **_: Any) -> int:
     """Print a plan and its status."""
-    from driftwarden.remediation.approval.record_text import render_plan_record, serialize_plan_record
+    from driftwarden.gate.record_text import render_plan_record, serialize_plan_record
 
     record = client.get_plan_record(plan_id)
     return _print_result(out, serialize_plan_record(record), *render_plan_record(record))
@@ -102,7 +102,7 @@ def show(client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, **_: An
 @pass_gate
 def list_requests(client: ApprovalClient, out: ConsoleOutput, /, **_: Any) -> int:
     """List the open requests and the 50 most recent ones."""
-    from driftwarden.remediation.approval.record_text import render_requests
+    from driftwarden.gate.record_text import render_requests
 
     requests = client.list_requests()
     return _print_result(out, [request.to_dict() for request in requests], *render_requests(requests))
@@ -116,7 +116,7 @@ def approve(
     client: ApprovalClient, out: ConsoleOutput, /, *, plan_id: str, reason: str, **options: Any
 ) -> int:
     """Print a plan and approve all of it. In a terminal, it asks first."""
-    from driftwarden.remediation.approval.record_text import render_plan_record
+    from driftwarden.gate.record_text import render_plan_record
 
     record = client.get_plan_record(plan_id)
     for line in render_plan_record(record):

@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, GateError
-from driftwarden.remediation.approval.client import ApprovalClient, PlanRecord
+from driftwarden.gate.client import ApprovalClient, PlanRecord
 from driftwarden.remediation.plan_models import RevertStatus
 from scripts.polling import poll, retry
 from scripts.smoke.names import RunNames

@@ -363,7 +363,7 @@ def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) 
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr("driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", ())
+    monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", ())
     harness.s3.create_bucket(Bucket="state")
     gate = GateHarness(harness, calls)
     gate.record()

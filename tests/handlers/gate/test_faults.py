@@ -82,7 +82,7 @@ class TestDecision:
     def test_only_one_concurrent_decision_wins(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from driftwarden.remediation.approval.audit_store import AuditStore
+        from driftwarden.gate.audit_store import AuditStore
 
         gate.decide(plan)
         real, stale_reads = AuditStore.get_decision, [True]

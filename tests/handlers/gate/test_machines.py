@@ -292,9 +292,7 @@ class TestWithRealHandlers:
         self, gate: Any, monkeypatch: pytest.MonkeyPatch
     ) -> Iterator[tuple[Any, Interpreter]]:
         monkeypatch.setattr(type(gate.states), "handle_request", lambda self, operation, arguments: None)
-        monkeypatch.setattr(
-            "driftwarden.remediation.approval.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5)
-        )
+        monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5))
         interpreter = Interpreter(monkeypatch)
         modules = {
             "plan": plan_revert.handler,

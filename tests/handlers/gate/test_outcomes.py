@@ -10,11 +10,11 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.model import StackRef
+from driftwarden.gate import review
+from driftwarden.gate.client import PlanRecord
+from driftwarden.gate.documents import PlanDocument, RunOutcome
+from driftwarden.gate.record_text import render_plan_record
 from driftwarden.remediation import revert_worker
-from driftwarden.remediation.approval import review
-from driftwarden.remediation.approval.client import PlanRecord
-from driftwarden.remediation.approval.documents import PlanDocument, RunOutcome
-from driftwarden.remediation.approval.record_text import render_plan_record
 from driftwarden.remediation.writes import apply_update
 from driftwarden.state.keys import StateKeys
 from tests.handlers.gate.conftest import get_id

@@ -196,7 +196,7 @@ class TestProgress:
 
     @pytest.fixture
     def sequential_reverts(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("driftwarden.remediation.approval.executor.DEFAULT_CONCURRENCY", 1)
+        monkeypatch.setattr("driftwarden.gate.executor.DEFAULT_CONCURRENCY", 1)
 
     @pytest.mark.usefixtures("sequential_reverts")
     def test_deadline_stops_between_resources_and_retry_resumes(
@@ -214,7 +214,7 @@ class TestProgress:
     def test_a_run_that_is_stopped_stops_between_resources(
         self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from driftwarden.remediation.approval.audit_store import AuditStore
+        from driftwarden.gate.audit_store import AuditStore
 
         gate.decide(plan)
         real = AuditStore.put_final_result

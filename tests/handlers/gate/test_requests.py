@@ -19,7 +19,7 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
-from driftwarden.remediation.approval.client import ApprovalClient, GateResources
+from driftwarden.gate.client import ApprovalClient, GateResources
 from tests.handlers.gate.conftest import approve_and_execute, edit_and_scan, get_id, get_tags, open_request
 from tests.handlers.gate.test_printed_inputs import get_last_email
 from tests.support.alerts import format_email

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import NotAllowed
-from driftwarden.remediation.approval.identity import ApproverPolicy
+from driftwarden.gate.identity import ApproverPolicy
 
 ANN = "arn:aws:iam::123456789012:user/ann"
 BOB = "arn:aws:iam::123456789012:user/bob"

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import GateError
-from driftwarden.remediation.approval.audit_store import AuditStore
+from driftwarden.gate.audit_store import AuditStore
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.handlers.gate.conftest import approve_and_execute, open_request
 from tests.handlers.stored_objects import RELEASES, UNKNOWN_FIELD, load_objects, read_bucket, record_objects

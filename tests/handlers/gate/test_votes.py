@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import AlreadyDecided, NotAllowed, UnverifiedInvocationError
-from driftwarden.remediation.approval.audit_store import AuditStore
-from driftwarden.remediation.approval.documents import Decision
+from driftwarden.gate.audit_store import AuditStore
+from driftwarden.gate.documents import Decision
 from tests.handlers.gate.conftest import get_id
 from tests.support.step_functions import ACCOUNT, DECIDE, RUN
 

@@ -253,7 +253,7 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
 
 
 def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    from driftwarden.remediation.approval.stack_settings import RevertibleStack
+    from driftwarden.gate.stack_settings import RevertibleStack
     from runtime.function import redactor
 
     def fails(self: RevertibleStack, scan: Any) -> Any:

@@ -9,7 +9,7 @@ import pytest
 
 LAZY_MODULES = {
     "driftwarden.fleet": "only needed for commands that look up the deployment",
-    "driftwarden.remediation.approval": "only needed for the revert commands",
+    "driftwarden.gate": "only needed for the revert commands",
     "driftwarden.findings.model": "only needed for finding history",
     "driftwarden.remediation.permissions": "only needed for the permissions command",
     "driftwarden.remediation": "only needed for --accept and --revert",

@@ -26,7 +26,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.versioned import VersionedModel
-from driftwarden.remediation.approval.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
+from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter

@@ -11,7 +11,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.selector import SELECT_ALL
-from driftwarden.remediation.approval.scope import limit_plan
+from driftwarden.gate.scope import limit_plan
 from driftwarden.remediation.plan_models import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.planner import plan_resource, plan_stack
 from driftwarden.remediation.text import render_revert_plan

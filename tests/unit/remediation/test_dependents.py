@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.approval.notification_fields import build_plan_entries
+from driftwarden.gate.notification_fields import build_plan_entries
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties
 from driftwarden.remediation.plan_models import PlanContent, PlannedResource

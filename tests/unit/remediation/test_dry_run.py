@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.approval.permission_check import RevertGrants, check_access
+from driftwarden.gate.permission_check import RevertGrants, check_access
 from driftwarden.remediation.cloud_control.patch import Patch
 from driftwarden.remediation.dependents import add_dependents
 from driftwarden.remediation.desired import DesiredProperties

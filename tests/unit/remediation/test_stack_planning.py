@@ -13,8 +13,8 @@ import pytest
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Acceptance, DeletedResource, LiveResource, ReadFailure, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.approval.resource_arns import ArnScope
-from driftwarden.remediation.approval.session_policy import build_grants
+from driftwarden.gate.resource_arns import ArnScope
+from driftwarden.gate.session_policy import build_grants
 from driftwarden.remediation.plan_models import PlanContent
 from driftwarden.remediation.planner import plan_resource, plan_stack
 from driftwarden.remediation.recreation import prepare_recreation

@@ -25,7 +25,7 @@ from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import FindingRow, FleetReport, StackRow, UnreadableSource, build_fleet_report
 from driftwarden.fleet.sources import StateSource
 from driftwarden.fleet.status import EstateStatus, check_account, find_unused_rules, load_status
-from driftwarden.remediation.approval.event_log import list_open_requests
+from driftwarden.gate.event_log import list_open_requests
 from driftwarden.reports.formats.csv import render_table
 from driftwarden.reports.storage.s3 import ReportBucket
 

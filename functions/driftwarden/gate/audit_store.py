@@ -1,0 +1,267 @@
+"""Storage of the approval gate's documents in the reports bucket.
+
+Write-once documents use conditional writes. Encryption at rest is the bucket's default.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import PurePosixPath
+from typing import TypeVar
+
+from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.model import StackRef
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.store import load_history
+from driftwarden.gate import keys
+from driftwarden.gate.documents import (
+    PLAN_ID_PATTERN,
+    ApprovalRequest,
+    Decision,
+    PlanDocument,
+    ResourceResult,
+    RunOutcome,
+    Verification,
+)
+from driftwarden.gate.expiry import EndedFindings
+from driftwarden.gate.rules import build_already_decided_error, validate_plan
+from driftwarden.remediation.digest import compute_digest
+from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.reports.storage.conditional import put_if_unchanged
+from driftwarden.reports.storage.s3 import ReportBucket
+
+M = TypeVar("M", bound=VersionedModel)
+
+
+class AuditStore:
+    """Reads and writes plans, approval requests, decisions and results in S3.
+
+    Every method raises PublishError if an S3 call fails.
+    """
+
+    def __init__(self, bucket: ReportBucket) -> None:
+        self._bucket = bucket
+
+    def put_plan(self, plan: PlanDocument) -> str:
+        """Store a plan unless it already exists, and return its object key."""
+        key = keys.build_plan_key(plan.plan.ref, plan.plan_id)
+        self._put_if_absent(key, plan)
+        return key
+
+    def get_plan(self, ref: StackRef, plan_id: str) -> PlanDocument:
+        """Load a plan and verify that its content matches its id and stack.
+
+        Raises:
+            UnknownPlan: The plan does not exist or is not accessible.
+            PlanMismatch: The stored plan was modified or belongs to another stack.
+        """
+        stored = self._get(keys.build_plan_key(ref, plan_id), PlanDocument)
+        if stored is None:
+            raise UnknownPlan(
+                f"There is no plan {plan_id} for stack {ref.name} in {ref.region}, or access was denied."
+            )
+        return validate_plan(stored, plan_id, ref)
+
+    def put_approval(self, approval: ApprovalRequest) -> None:
+        """Store an approval request. Idempotent per task token."""
+        self._put_if_absent(
+            keys.build_approval_key(approval.plan_id, approval.number, approval.task_token), approval
+        )
+
+    def list_approvals(self, plan_id: str) -> list[ApprovalRequest]:
+        """Return the approval requests for a plan, newest first.
+
+        Raises:
+            UnknownPlan: Approval was never requested for the plan.
+        """
+        stored = [
+            self._get(key, ApprovalRequest) for key in self._list_keys(keys.build_approval_prefix(plan_id))
+        ]
+        approvals = [item for item in stored if item is not None]
+        if not approvals:
+            raise UnknownPlan(
+                f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
+            )
+        return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
+
+    def expand_plan_id(self, prefix: str) -> str:
+        """Return the only plan id with this prefix for which approval was ever requested, or else the prefix.
+
+        A requester could craft two plans with the same short id. Ended requests therefore count too, so a
+        short id that an approver has received never refers to another plan.
+
+        Raises:
+            UnknownPlan: Several plan ids have the prefix.
+        """
+        listing = keys.build_approval_prefix(prefix).removesuffix("/")
+        found = () if re.match(PLAN_ID_PATTERN, prefix) else self._list_keys(listing)
+        plan_id, *others = {key.split("/")[1] for key in found} or {prefix}
+        if others:
+            raise UnknownPlan(
+                f"Several plan ids start with {prefix}. Use the complete id from the full plan."
+            )
+        return plan_id
+
+    def get_editors(self, plan: PlanContent) -> dict[str, str]:
+        """Return who made each open edit and when, by finding id. Scanners write this, so only display it."""
+        try:
+            history = load_history(self._bucket, plan.stack_id).record
+        except PublishError:
+            # This must not hold up a request.
+            return {}
+        return {
+            plan.get_finding_id(f.logical_id, f.path): f.who.description
+            if f.who
+            else f"someone unknown, before {f.since}"
+            for f in history.open_findings
+        }
+
+    def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
+        """Return the findings that ended since the plan was made. Without a history, none is known."""
+        return EndedFindings.from_history(plan, load_history(self._bucket, plan.stack_id).record)
+
+    def put_decision(self, decision: Decision) -> Decision:
+        """Store a run's decision unless one already exists.
+
+        Returns:
+            `decision`, or an existing decision that already counts it as a vote.
+
+        Raises:
+            AlreadyDecided: A different decision was stored first.
+        """
+        if self._put_if_absent(keys.build_decision_key(decision.plan_id, decision.number), decision):
+            return decision
+        existing = self.get_decision(decision.plan_id, decision.number)
+        if existing is None or decision.execution not in existing.executions:
+            raise build_already_decided_error(existing or decision)
+        return existing
+
+    def get_decision(self, plan_id: str, number: int) -> Decision | None:
+        """Return the decision for run `number` of a plan, or None if there is none."""
+        return self._get(keys.build_decision_key(plan_id, number), Decision)
+
+    def is_decided(self, plan_id: str, number: int) -> bool:
+        """Return whether any object, valid or not, exists at the run's decision key."""
+        return self._bucket.get(keys.build_decision_key(plan_id, number)) is not None
+
+    def put_vote(self, decision: Decision) -> None:
+        """Store one of several required approvals. Idempotent per `decide` execution."""
+        self._put_if_absent(
+            keys.build_vote_key(decision.plan_id, decision.number, decision.execution), decision
+        )
+
+    def list_votes(self, plan_id: str, number: int) -> list[Decision]:
+        """Return the individual approvals stored for a run, skipping malformed objects."""
+        vote_keys = self._list_keys(keys.build_vote_prefix(plan_id, number))
+        return [vote for vote, _ in map(self._load_decision, vote_keys) if vote]
+
+    def get_decision_with_etag(self, plan_id: str, number: int) -> tuple[Decision | None, str]:
+        """Load a run's decision without failing on malformed content.
+
+        Returns:
+            `(decision, etag)`; `(None, etag)` if the object is malformed; `(None, "")` if it does not exist.
+        """
+        return self._load_decision(keys.build_decision_key(plan_id, number))
+
+    def _load_decision(self, key: str) -> tuple[Decision | None, str]:
+        body, etag = self._bucket.get(key) or (b"", "")
+        try:
+            return Decision.parse(body), etag
+        except InvalidObjectError:
+            return None, etag
+
+    def replace_forged_decision(self, decision: Decision, forged_etag: str) -> None:
+        """Overwrite a forged decision, provided that it still has the given ETag.
+
+        Raises:
+            AlreadyDecided: Another writer replaced the object first.
+        """
+        key = keys.build_decision_key(decision.plan_id, decision.number)
+        if not put_if_unchanged(self._bucket, key, decision.to_json_bytes(), forged_etag):
+            raise build_already_decided_error(
+                self.get_decision(decision.plan_id, decision.number) or decision
+            )
+
+    def put_initial_result(self, result: ResourceResult) -> None:
+        """Record that a resource's revert has started, unless it already has a result."""
+        self._put_if_absent(_build_key_for_result(result), result)
+
+    def put_final_result(self, result: ResourceResult) -> None:
+        """Store a resource's final result, overwriting any earlier one."""
+        self._bucket.rewrite(_build_key_for_result(result), result)
+
+    def get_results(self, decision: Decision) -> dict[str, ResourceResult]:
+        """Return the stored results of the approved resources, keyed by logical id."""
+        ref, plan_id, number = decision.ref, decision.plan_id, decision.number
+        stored = {
+            name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceResult)
+            for name in decision.logical_ids
+        }
+        return {name: result for name, result in stored.items() if result is not None}
+
+    def put_verification(self, verification: Verification) -> None:
+        """Store the result of the rescan that follows a revert."""
+        key = keys.build_verification_key(verification.ref, verification.plan_id, verification.number)
+        self._put(key, verification)
+
+    def get_verification(self, ref: StackRef, plan_id: str, number: int) -> Verification | None:
+        """Return the result of a run's post-revert rescan, or None if there is none."""
+        return self._get(keys.build_verification_key(ref, plan_id, number), Verification)
+
+    def put_outcome(self, outcome: RunOutcome, run: str) -> str:
+        """Store the outcome of the execution named `run`, and return its object key."""
+        key = keys.build_outcome_key(outcome.ref, run)
+        self._put(key, outcome)
+        return key
+
+    def get_outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
+        """Return the outcome of the execution named `run`, or None if there is none."""
+        return self._get(keys.build_outcome_key(ref, run), RunOutcome)
+
+    def find_plan(self, prefix: str) -> PlanDocument:
+        """Search all stacks for a plan by its id or a unique prefix of it. Requires s3:ListBucket.
+
+        Raises:
+            UnknownPlan: No plan id starts with the prefix, or several do.
+            PlanMismatch: The stored plan was modified.
+        """
+        keys_by_id = {PurePosixPath(key).stem: key for key in self._list_keys("plans/")}
+        matches = sorted(plan_id for plan_id in keys_by_id if prefix and plan_id.startswith(prefix))
+        if len(matches) > 1:
+            raise UnknownPlan(f"{len(matches)} plan ids start with {prefix}. Use a longer prefix.")
+        if not matches or (stored := self._get(keys_by_id[matches[0]], PlanDocument)) is None:
+            raise UnknownPlan(f"There is no plan {prefix} in s3://{self._bucket.name}/plans/.")
+        return validate_plan(stored, matches[0], stored.plan.ref)
+
+    def _put_if_absent(self, key: str, document: VersionedModel) -> bool:
+        """Write the object unless it exists, and return whether it was written."""
+        return put_if_unchanged(self._bucket, key, document.to_json_bytes(), None) is not None
+
+    def _put(self, key: str, document: VersionedModel) -> None:
+        self._bucket.put(key, document.to_json_bytes())
+
+    def _get(self, key: str, model: type[M]) -> M | None:
+        stored = self._bucket.get(key)
+        if stored is None:
+            return None
+        try:
+            return model.parse(stored[0])
+        except InvalidObjectError as error:
+            problem = error if error.is_newer else "is not a valid document"
+            raise PlanMismatch(
+                f"s3://{self._bucket.name}/{key} {problem}. No action was taken. "
+                "Check the object's version history to find who wrote it."
+            ) from None
+
+    def _list_keys(self, prefix: str) -> Iterator[str]:
+        return (entry["Key"] for entry in self._bucket.list_objects(prefix))
+
+
+def compute_decision_digest(decision: Decision) -> str:
+    """Return the digest that Step Functions carries to detect tampering with the stored decision."""
+    return compute_digest(decision.to_dict())
+
+
+def _build_key_for_result(result: ResourceResult) -> str:
+    return keys.build_result_key(result.ref, result.plan_id, result.number, result.logical_id)

@@ -1,0 +1,275 @@
+"""Client that requests, approves and inspects reverts through the approval gate."""
+
+from __future__ import annotations
+
+import json
+import time
+import uuid
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, timedelta
+from typing import Any, Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.errors import wrap_aws_errors
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import ConfigurationError, GateError, PlanMismatch, UnknownPlan
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.versioned import ExtensibleModel
+from driftwarden.fleet.deployment import find_deployment
+from driftwarden.gate.audit_store import AuditStore
+from driftwarden.gate.documents import (
+    Decision,
+    DecisionType,
+    PlanDocument,
+    RunOutcome,
+    RunStatus,
+)
+from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.review import get_scope
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets.patterns import mask_text_credentials
+
+_OUTPUTS: Final = {
+    "reports": "ReportsBucket",
+    "revert": "RevertStateMachineArn",
+    "run": "RunStateMachineArn",
+    "decide": "DecideStateMachineArn",
+}
+_TIMEOUT_SECONDS: Final = 900.0
+_MAX_RECENT_REQUESTS: Final = 50
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GateResources:
+    """The reports bucket name and the state machine ARNs of a deployed gate."""
+
+    reports: str
+    revert: str
+    run: str = ""
+    decide: str
+
+
+class RequestSummary(ExtensibleModel):
+    """A request as its run's input has it. `status` is `open`, `decided` or how the run ended."""
+
+    plan_id: str
+    number: int
+    account: str = ""
+    stack: str
+    region: str
+    source: SourceKind = SourceKind.CDKD
+    scope: dict[str, Any] | None
+    requested_by: str | None
+    reason: str
+    requested_at: str
+    expires_at: str
+    status: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanRecord:
+    """A plan and its latest run. If it has no run, `number` is 0 and `status` is empty."""
+
+    plan: PlanDocument
+    number: int
+    execution: str
+    status: str
+    failure: str = ""
+    """The cause that Step Functions reports for a failed or stopped run."""
+    decision: Decision | None
+    outcome: RunOutcome | None
+    request: RequestSummary | None = None
+    editors: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApprovalClient:
+    """Calls a deployment's approval gate with the caller's own credentials."""
+
+    clients: Clients
+    gate_resources: GateResources
+    sleep: Callable[[float], None] = field(default=time.sleep)
+
+    @classmethod
+    def from_deployment(
+        cls, clients: Clients, deployment: str, notify: Callable[[str], None] | None = None
+    ) -> ApprovalClient:
+        """Create a client for the gate of a deployment in any region. See `find_deployment`.
+
+        Raises:
+            ConfigurationError: The deployment was not found, or has no approval gate.
+        """
+        found = find_deployment(clients, deployment, notify)
+        outputs = found.main.outputs
+        missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
+        if missing:
+            raise ConfigurationError(
+                f"The deployment {deployment} has no approval gate ({', '.join(missing)} missing). To add "
+                f"it, {found.main.installation.advise_value('revert', 'true', 'yes')}."
+            )
+        return cls(
+            clients=found.clients,
+            gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
+        )
+
+    def request(self, selection: Mapping[str, Any], reason: str) -> dict[str, Any]:
+        """Start the `revert` state machine and wait for the plan.
+
+        Args:
+            selection: `findings`, or `stack` and `region` with the optional `account`, `source`, `removals`.
+            reason: Justification, shown to approvers and stored in the audit record.
+
+        Returns:
+            The planner's response, including `outcome`, `planId` and resource counts.
+
+        Raises:
+            GateError: The execution could not be started or did not succeed.
+        """
+        execution_input = {**selection, "reason": reason, "requestedBy": self.clients.caller_arn}
+        response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
+        return response
+
+    def cancel(self, plan_id: str, reason: str) -> dict[str, Any]:
+        """Cancel a pending request and return the execution's output.
+
+        Raises:
+            GateError: The execution failed, for example because the plan was already decided.
+        """
+        execution_input = {"cancel": plan_id, "reason": reason, "requestedBy": self.clients.caller_arn}
+        return self._start_and_wait(self.gate_resources.revert, execution_input)
+
+    def decide(self, plan_id: str, decision: DecisionType, *, reason: str) -> dict[str, Any]:
+        """Approve or reject a plan by running the `decide` state machine.
+
+        Returns:
+            The execution's output. `missing` is the number of approvals still required.
+
+        Raises:
+            GateError: The decision was not accepted.
+        """
+        fields = {"planId": plan_id, "decision": decision, "reason": reason}
+        return self._start_and_wait(
+            self.gate_resources.decide, {**fields, "decidedBy": self.clients.caller_arn}
+        )
+
+    def list_requests(self) -> list[RequestSummary]:
+        """Return all open requests and the most recent others, each newest first. Raises GateError."""
+        paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
+        machine = self.gate_resources.run
+        with wrap_aws_errors(GateError, f"The executions of {machine} could not be listed"):
+            listings = (
+                paginator.paginate(stateMachineArn=machine, statusFilter="RUNNING"),
+                paginator.paginate(
+                    stateMachineArn=machine, PaginationConfig={"MaxItems": _MAX_RECENT_REQUESTS}
+                ),
+            )
+            arns = {run["executionArn"] for pages in listings for page in pages for run in page["executions"]}
+        requests = filter(
+            None, map_concurrently(lambda arn: self._summarize(self._describe_run(arn)), arns, 8)
+        )
+        return sorted(requests, key=lambda r: (r.status == "open", r.requested_at, r.number), reverse=True)
+
+    def _summarize(self, run: Mapping[str, Any]) -> RequestSummary | None:
+        """Return None for a run that `revert` cannot have started, because its input is not a request."""
+        given = json.loads(run.get("input", "{}"))
+        try:
+            seconds = given.get("review", {}).get("timeoutSeconds")
+            started = run["startDate"].astimezone(UTC)
+            names = ("planId", "number", "stack", "region", "source", "requestedBy", "reason")
+            summary = RequestSummary(
+                **{name: given[name] for name in names},
+                account=given.get("account", ""),
+                scope=get_scope(given),
+                requested_at=format_timestamp(started),
+                expires_at=format_timestamp(started + timedelta(seconds=seconds)) if seconds else "",
+                status=run["status"].lower(),
+            )
+        except (AttributeError, KeyError, TypeError, ValueError):
+            return None
+        store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
+        ref = StackRef(summary.stack, summary.region, summary.source)
+        if run["status"] == "RUNNING":
+            status = "decided" if store.is_decided(summary.plan_id, summary.number) else "open"
+            # A missing or altered plan must not hide the other requests. `revert show` reports it.
+            with suppress(UnknownPlan, PlanMismatch):
+                if (
+                    status == "open"
+                    and store.get_ended_findings(store.get_plan(ref, summary.plan_id).plan).is_expired
+                ):
+                    status = RunStatus.EXPIRED.value
+        else:
+            outcome = store.get_outcome(ref, run["name"])
+            status = outcome.ending.value if outcome else summary.status
+        return summary.model_copy(update={"status": status})
+
+    def get_plan_record(self, prefix: str) -> PlanRecord:
+        """Load a plan with the status, decision and outcome of its latest run.
+
+        Raises:
+            UnknownPlan: No plan id starts with the prefix, or several do.
+            PlanMismatch: A stored document is invalid.
+            PublishError: An S3 call failed.
+        """
+        audit_store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
+        plan = audit_store.find_plan(prefix)
+        plan_id = plan.plan_id
+        arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
+        number, run = 0, dict[str, Any]()
+        while next_run := self._describe_run(f"{arn_prefix}:{build_run_name(plan_id, number + 1)}"):
+            number, run = number + 1, next_run
+        name = build_run_name(plan_id, number)
+        return PlanRecord(
+            plan=plan,
+            number=number,
+            execution=f"{arn_prefix}:{name}" if number else "",
+            status=run.get("status", ""),
+            failure=_get_failure_cause(run) if run.get("error") or run.get("cause") else "",
+            decision=audit_store.get_decision(plan_id, number) if number else None,
+            outcome=audit_store.get_outcome(plan.plan.ref, name) if number else None,
+            request=self._summarize(run),
+            editors=audit_store.get_editors(plan.plan),
+        )
+
+    def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
+        client = self.clients.retrying_client("stepfunctions")
+        # An explicit name makes StartExecution idempotent across retries.
+        name = str(uuid.uuid4())
+        # Step Functions keeps the input as it is sent.
+        execution_input = {**execution_input, "reason": mask_text_credentials(execution_input["reason"])}
+        with wrap_aws_errors(
+            GateError, f"{state_machine_arn.rpartition(':')[2]} could not be started or polled"
+        ):
+            started = client.start_execution(
+                stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)
+            )
+            arn = started["executionArn"]
+            for _ in range(int(_TIMEOUT_SECONDS)):
+                description = client.describe_execution(executionArn=arn)
+                if description["status"] != "RUNNING":
+                    break
+                self.sleep(1)
+        if description["status"] != "SUCCEEDED":
+            raise GateError(f"{_get_failure_cause(description)} (execution {arn})")
+        output: dict[str, Any] = json.loads(description["output"])
+        return output
+
+    def _describe_run(self, execution: str) -> dict[str, Any]:
+        client = self.clients.retrying_client("stepfunctions")
+        with wrap_aws_errors(GateError, f"{execution} could not be looked up"):
+            try:
+                return dict(client.describe_execution(executionArn=execution))
+            except client.exceptions.ExecutionDoesNotExist:
+                return {}
+
+
+def _get_failure_cause(description: Mapping[str, Any]) -> str:
+    """Return the cause of a failed execution, preferring the Lambda error message."""
+    cause = str(description.get("cause") or description["status"])
+    try:
+        payload = json.loads(cause)
+        return str(payload["errorMessage"])
+    except (ValueError, KeyError, TypeError):
+        return f"{description.get('error', '')}: {cause}".removeprefix(": ")

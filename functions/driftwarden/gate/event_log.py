@@ -1,0 +1,105 @@
+"""The approval gate's part of the event log: one event per finding and step of a revert request."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from datetime import datetime
+from functools import partial
+from typing import Final
+
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.findings.event import EventType, FindingEvent, format_event
+from driftwarden.findings.log import list_log, write_events
+from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
+from driftwarden.gate.keys import build_run_name
+from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.reports.storage.keys import GATE_LOG
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_REQUEST: Final = "-1-request"
+_APPROVAL: Final = "-2-approval"
+_OUTCOME: Final = "-3-outcome"
+"""Suffixes of a run's object names. They sort in the order of the steps."""
+
+
+def log_request(bucket: ReportBucket, plan: PlanContent, request: ApprovalRequest) -> None:
+    """Log that approval was requested. Idempotent. Raises `PublishError` if S3 fails."""
+    fields = {
+        "event": EventType.REQUESTED,
+        "actor": _format_actor(None, request.requested_by),
+        "reason": request.reason,
+        "expires": request.expires_at,
+    }
+    _write(bucket, plan, request, _REQUEST, request.requested_at, lambda _: fields)
+
+
+def log_outcome(bucket: ReportBucket, plan: PlanContent, outcome: RunOutcome) -> None:
+    """Log a run's approval, if any, and how it ended. Idempotent. Raises `PublishError` if S3 fails."""
+    if (decision := outcome.decision) and decision.decision == "approve":
+        fields = _describe_decision(outcome) | {"event": EventType.APPROVED}
+        _write(bucket, plan, outcome, _APPROVAL, decision.decided_at, lambda _: fields)
+    _write(bucket, plan, outcome, _OUTCOME, outcome.ended_at, partial(_describe_ending, outcome))
+
+
+def list_open_requests(bucket: ReportBucket, now: datetime) -> Iterator[FindingEvent]:
+    """Yield the `requested` events of the runs that have neither ended nor expired.
+
+    Raises:
+        PublishError: An S3 request failed.
+    """
+    objects = {item.name: item for item in list_log(bucket, GATE_LOG)}
+    for name, item in objects.items():
+        if name.endswith(_REQUEST) and name.removesuffix(_REQUEST) + _OUTCOME not in objects:
+            yield from (event for event in item.load(bucket) if event.expires > format_timestamp(now))
+
+
+def _describe_decision(outcome: RunOutcome) -> dict[str, str]:
+    if outcome.decision is None:
+        return {}
+    return {
+        "actor": _format_actor(outcome.approver, outcome.decision.decided_by),
+        "reason": outcome.decision.reason,
+    }
+
+
+def _describe_ending(outcome: RunOutcome, logical_id: str) -> dict[str, str]:
+    if outcome.ending in (RunStatus.REJECTED, RunStatus.CANCELLED, RunStatus.EXPIRED):
+        return _describe_decision(outcome) | {"event": outcome.ending}
+    status = next((result.status for result in outcome.results if result.logical_id == logical_id), None)
+    return {
+        "event": EventType.REVERTED if status and status.is_applied else EventType.FAILED,
+        "actor": _format_actor(outcome.requester, outcome.requested_by),
+        # Error messages can quote property values, so only the outcome document has them.
+        "reason": "" if status is RevertStatus.REVERTED else status or outcome.ending,
+    }
+
+
+def _format_actor(verified: str | None, reported: str | None) -> str:
+    return verified or (f"{reported} (self-reported)" if reported else "")
+
+
+def _write(
+    bucket: ReportBucket,
+    plan: PlanContent,
+    run: ApprovalRequest | RunOutcome,
+    step: str,
+    time: str,
+    describe: Callable[[str], dict[str, str]],
+) -> None:
+    """Write an event for each item of the plan, with the fields that `describe` gives its logical id."""
+    stack, plan_id = plan.stack_id, run.plan_id or ""
+    lines = (
+        format_event(
+            stack,
+            occurred_at=time,
+            finding_id=plan.get_finding_id(logical_id, item.path),
+            logical_id=logical_id,
+            path=item.path,
+            severity=item.severity,
+            plan_id=plan_id,
+            **describe(logical_id),
+        )
+        for logical_id, item in plan.list_items()
+    )
+    name = f"{time[:10]}/{build_run_name(plan_id, run.number or 0)}{step}"
+    write_events(bucket, GATE_LOG, stack, {name: "".join(lines)})

@@ -1,0 +1,260 @@
+"""Idempotent execution of an approved plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+from driftwarden.core.answer import Answer
+from driftwarden.core.errors import GateError, PlanMismatch
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.selector import SELECT_ALL
+from driftwarden.gate.audit_store import AuditStore
+from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, PlanDocument, ResourceResult
+from driftwarden.gate.expiry import EndedFindings
+from driftwarden.gate.rules import PlanEntry, describe_plan_change, is_unchanged
+from driftwarden.gate.scope import build_selector, limit_plan, limit_scan
+from driftwarden.gate.stack_settings import RevertibleStack
+from driftwarden.remediation.evidence import check_reverted, list_stale_items
+from driftwarden.remediation.order import add_revert_dependencies, sort_by_dependency
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlannedChange,
+    PlannedResource,
+    PlanScope,
+    RefusalKind,
+    RefusedResource,
+    RevertStatus,
+)
+from driftwarden.remediation.put_backs import PutBackTracker
+from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter
+from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertJob, RevertResult, build_jobs
+from driftwarden.scan.stack import StackScanDetails
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanExecutor:
+    """Executes one approved plan. Results are recorded under the `execution` ARN."""
+
+    plan: PlanDocument
+    decision: Decision
+    audit_store: AuditStore
+    stack: RevertibleStack
+    execution: str
+    has_requested_values: Callable[[PlanEntry], bool]
+    """Tests whether the masked values of a fresh plan's entry are those of the approval request."""
+    before_batch: Callable[[], None]
+    """Called before each batch of resources. It raises to stop the revert."""
+
+    def execute(self) -> list[ResourceResult]:
+        """Revert the approved resources, storing each result as it completes.
+
+        Resources that an earlier call finished are skipped, so the call is safe to retry after any error.
+
+        Returns:
+            The results of all approved resources, sorted by logical id.
+
+        Raises:
+            GateError: The plan is not approved, the execution was stopped, or the invocation is out of time.
+            LockHeld: Another process holds the stack's lock.
+            StateError: The stack's state could not be loaded.
+            PublishError: A result could not be read or stored.
+        """
+        plan, decision = self.plan, self.decision
+        if (
+            decision.decision != "approve"
+            or decision.plan_id != plan.plan_id
+            or decision.ref != plan.plan.ref
+        ):
+            raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
+        previous_results = self.audit_store.get_results(decision)
+        approved = [
+            job for job in _build_jobs(plan.plan) if not _is_finished(previous_results, job.logical_id)
+        ]
+        if approved:
+            self._execute_jobs(approved, previous_results)
+        return sorted(self.audit_store.get_results(decision).values(), key=lambda result: result.logical_id)
+
+    def _execute_jobs(self, approved: list[RevertJob], previous_results: dict[str, ResourceResult]) -> None:
+        plan, record = self.plan, self._record
+        if previous_results:
+            self.stack.check_unlocked()
+        self.stack.open_store().check_writable(self.stack.ref)
+        scope = plan.plan.scope or PlanScope()
+        scan = limit_scan(self.stack.scan(), scope)
+        unlimited = self.stack.create_plan(scan)
+        current = limit_plan(unlimited, scope)
+        if current.account != plan.plan.account:
+            raise PlanMismatch(
+                f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
+                f"{current.account}. No action was taken."
+            )
+        ended = self.audit_store.get_ended_findings(plan.plan)
+        ready = []
+        for job in approved:
+            remaining, conflict = _revalidate_job(job, current, self.has_requested_values)
+            # After an earlier attempt, the findings may have ended because of its writes.
+            unwritten = job if ended.is_expired and not previous_results else remaining
+            if reason := unwritten and _describe_end(unwritten, ended):
+                record(job, RevertStatus.CHANGED, reason)
+            elif conflict and job.logical_id in previous_results:
+                record(
+                    job,
+                    RevertStatus.FAILED,
+                    "an earlier attempt was interrupted while reverting this resource, which now matches "
+                    "neither the plan nor the expected values; inspect it, then request a new revert",
+                )
+            elif conflict:
+                record(job, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert")
+            elif not (answer := _check_dropped(job, remaining, scan)).is_yes:
+                record(job, RevertStatus.CHANGED, answer.reason)
+            elif remaining is None and current.state != plan.plan.state:
+                record(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
+            elif remaining is None:
+                record(job, RevertStatus.REVERTED, "already has the expected values; no update was sent")
+            else:
+                ready.append(remaining)
+        reverter = self.stack.create_reverter()
+        reverter = replace(
+            reverter,
+            settings=replace(reverter.settings, only=scan.settings.only),
+            put_backs=self._load_put_backs(scan),
+            plan_id=plan.plan_id[:SHORT_ID_LENGTH],
+        )
+        # The reverter plans each resource again, and compares that with the unlimited plan.
+        self._revert_in_batches(reverter, unlimited, _sort_jobs(ready, unlimited, scan))
+
+    def _load_put_backs(self, scan: StackScanDetails) -> PutBackTracker:
+        """Return a tracker that knows of the conflicts and of the results of earlier attempts."""
+        put_backs = PutBackTracker(scan.scanner.context, self.plan.plan.list_items())
+        for name, result in self.audit_store.get_results(self.decision).items():
+            if result.status is not RevertStatus.STARTED:
+                put_backs.record(name, result.status, [item.path_segments for item in result.remaining])
+        return put_backs
+
+    def _revert_in_batches(self, reverter: Reverter, current: PlanContent, jobs: list[RevertJob]) -> None:
+        """Revert one batch at a time, so that a stop or a deadline takes effect between batches."""
+        jobs_by_id = {job.logical_id: job for job in jobs}
+        for start in range(0, len(jobs), DEFAULT_CONCURRENCY):
+            batch = jobs[start : start + DEFAULT_CONCURRENCY]
+            changes = {j.logical_id: [item.path for item in j.step.changes] for j in batch if j.step}
+            removals = {j.logical_id: [item.path for item in j.removal.items] for j in batch if j.removal}
+            self.before_batch()
+            reverter.revert(
+                current,
+                only=build_selector(changes),
+                removals=build_selector(removals),
+                before_write=lambda logical_id: self._record_start(jobs_by_id[logical_id]),
+                on_result=lambda result: self._record_finish(jobs_by_id[result.logical_id], result),
+            )
+
+    def _record(self, job: RevertJob, status: RevertStatus, reason: str) -> None:
+        self.audit_store.put_final_result(self._build_result(job, status, reason))
+
+    def _record_start(self, job: RevertJob) -> None:
+        """Record that an update is about to be sent, unless an earlier attempt already did."""
+        self.audit_store.put_initial_result(self._build_result(job, RevertStatus.STARTED, ""))
+
+    def _record_finish(self, job: RevertJob, result: RevertResult) -> None:
+        """Store the result that the reverter reported."""
+        document = self._build_result(job, result.status, result.reason)
+        remaining = [PlannedChange.from_finding(finding) for finding in result.remaining]
+        paths = [finding.path for finding in result.remaining]
+        is_partial = bool(paths) and not all(overlaps(item.path_segments, paths) for item in job.items)
+        details = {"remaining": remaining, "is_partial": is_partial, "follow_ups": [*result.follow_ups]}
+        self.audit_store.put_final_result(document.model_copy(update=details))
+
+    def _build_result(self, job: RevertJob, status: RevertStatus, reason: str) -> ResourceResult:
+        """Build a result document with a redacted reason."""
+        return ResourceResult(
+            **self.decision.run_fields,
+            logical_id=job.logical_id,
+            type=job.resource_type,
+            status=status,
+            reason=self.stack.redactor.redact_text(reason),
+            remaining=[],
+            at=format_timestamp(datetime.now(UTC)),
+            execution=self.execution,
+        )
+
+
+def check_approved(plan: PlanContent, scan: StackScanDetails) -> dict[str, Answer]:
+    """Return by logical id whether a scan shows the planned values of all items."""
+    return {job.logical_id: _check_dropped(job, None, scan) for job in _build_jobs(plan)}
+
+
+def list_stale_paths(plan: PlanContent, scan: StackScanDetails) -> dict[str, list[str]]:
+    """Return by logical id the paths of the approved items that `list_stale_items` selects."""
+    results = {result.record.logical_id: result for result in scan.results}
+    return {
+        job.logical_id: [item.path for item in list_stale_items(job.items, results.get(job.logical_id))]
+        for job in _build_jobs(plan)
+    }
+
+
+def _sort_jobs(jobs: list[RevertJob], plan: PlanContent, scan: StackScanDetails) -> list[RevertJob]:
+    """Sort jobs in the order of the scan's whole plan, dependencies first."""
+    updated = {step.logical_id for step in plan.resources}
+    records = add_revert_dependencies(scan.scanner.context, updated, plan.put_backs)
+    order = sort_by_dependency(updated | {entry.logical_id for entry in plan.removals}, records)
+    return sorted(jobs, key=lambda job: order.index(job.logical_id))
+
+
+def _describe_end(job: RevertJob, ended: EndedFindings) -> str:
+    """Return which finding of a job ended after the request, or ""."""
+    for item in job.items:
+        if time := ended.times.get((job.logical_id, item.path)):
+            name = item.path or job.logical_id
+            return f"the finding on {name} ended at {time}; if the edit was made again, request a new revert"
+    return ""
+
+
+def _check_dropped(job: RevertJob, remaining: RevertJob | None, scan: StackScanDetails) -> Answer:
+    """Check the approved items that are not part of the remaining work."""
+    result = next((r for r in scan.results if r.record.logical_id == job.logical_id), None)
+    pending = {item.path for item in remaining.items} if remaining else set()
+    return check_reverted((item for item in job.items if item.path not in pending), result)
+
+
+def _build_jobs(plan: PlanContent) -> list[RevertJob]:
+    """Return one job per resource with all its items, because an approval covers the whole plan."""
+    return build_jobs(plan, SELECT_ALL, SELECT_ALL)
+
+
+def _revalidate_job(
+    job: RevertJob, current: PlanContent, has_requested_values: Callable[[PlanEntry], bool]
+) -> tuple[RevertJob | None, str]:
+    """Compare a job with a fresh plan. Return the remaining work and the conflict, if any."""
+    name = job.logical_id
+    step = next((entry for entry in current.resources if entry.logical_id == name), None)
+    removal = next((entry for entry in current.removals if entry.logical_id == name), None)
+    refused = [entry for entry in current.refused if entry.logical_id == name]
+    unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
+    reasons = (_find_conflict(job.step, step, refused), _find_conflict(job.removal, removal, unreadable))
+    conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
+    approved: list[PlanEntry | None] = [job.step and step, job.removal and removal]
+    if not conflict and not all(has_requested_values(entry) for entry in approved if entry):
+        conflict = "a masked value changed, or the request has no hash of it"
+    remaining = replace(job, step=step and job.step, removal=removal and job.removal)
+    is_done = not remaining.items
+    return (None if conflict or is_done else remaining), conflict
+
+
+def _find_conflict(
+    before: PlanEntry | None, current: PlanEntry | None, refused: Sequence[RefusedResource]
+) -> str:
+    """Describe the conflict, or return an empty string if the step is unchanged or already done."""
+    if before is None or (current is not None and is_unchanged(before, current)):
+        return ""
+    if current is None:
+        first = (
+            before.find_refusal(refused) if isinstance(before, PlannedResource) else next(iter(refused), None)
+        )
+        return first.reason if first else ""
+    return describe_plan_change(before, current)
+
+
+def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:
+    return name in previous_results and previous_results[name].status is not RevertStatus.STARTED

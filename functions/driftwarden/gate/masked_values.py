@@ -1,0 +1,88 @@
+"""Detects that a value which a plan shows as a mask has changed since the approval was requested.
+
+The planner computes an HMAC of those values with a KMS data key that is new for each request. The HMACs and
+the encrypted key travel in the run's input, which cannot be modified. Only the executor may decrypt the key,
+so a reader of the input cannot test a guess. They are not part of the plan, whose id must be reproducible.
+"""
+
+from __future__ import annotations
+
+import hmac
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from typing import Annotated, Any, Final
+
+from pydantic import Field
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.errors import wrap_aws_errors
+from driftwarden.core.errors import ServiceUnavailableError
+from driftwarden.core.json_model import JsonModel
+from driftwarden.gate.rules import PlanEntry
+from driftwarden.remediation.plan_models import PlanContent, PlannedResource
+
+_KEY_BYTES: Final = 32
+
+
+class MaskedValueDigests(JsonModel):
+    """An HMAC for each plan entry that overwrites a masked value, and the encrypted key in base64.
+
+    Approvers see this next to the summary, so it has no room for text.
+    """
+
+    key: str = Field(default="", pattern=r"^(([A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2})?$")
+    digests: tuple[Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")], ...] = ()
+
+
+def digest_masked_values(plan: PlanContent, clients: Clients, key_arn: str | None) -> MaskedValueDigests:
+    """Digest the masked values of a plan that this process created. Without a key, none can be reverted.
+
+    Raises:
+        ServiceUnavailableError: kms:GenerateDataKey failed.
+    """
+    entries: list[PlanEntry] = [*plan.resources, *plan.removals]
+    messages = list(filter(None, map(_describe_values, entries)))
+    if not (messages and key_arn):
+        return MaskedValueDigests()
+    response = _call_kms(clients, "generate_data_key", plan.id, KeyId=key_arn, NumberOfBytes=_KEY_BYTES)
+    return MaskedValueDigests(
+        key=b64encode(response["CiphertextBlob"]).decode(),
+        digests=tuple(_compute_hmac(response["Plaintext"], text) for text in messages),
+    )
+
+
+def load_masked_value_check(
+    stored: MaskedValueDigests, plan_id: str, clients: Clients
+) -> Callable[[PlanEntry], bool]:
+    """Return a test of whether an entry of a fresh plan overwrites only the masked values of the request.
+
+    Raises:
+        ServiceUnavailableError: kms:Decrypt failed.
+    """
+    response = (
+        _call_kms(clients, "decrypt", plan_id, CiphertextBlob=b64decode(stored.key)) if stored.key else {}
+    )
+
+    def is_unchanged(entry: PlanEntry) -> bool:
+        text = _describe_values(entry)
+        return not text or (bool(response) and _compute_hmac(response["Plaintext"], text) in stored.digests)
+
+    return is_unchanged
+
+
+def _describe_values(entry: PlanEntry) -> str:
+    items = entry.changes if isinstance(entry, PlannedResource) else entry.items
+    digests = [item.masked_digest for item in items]
+    return " ".join((entry.logical_id, *digests)) if any(digests) else ""
+
+
+def _compute_hmac(key: bytes, text: str) -> str:
+    return hmac.new(key, text.encode(), "sha256").hexdigest()[:32]
+
+
+def _call_kms(clients: Clients, operation: str, plan_id: str, **params: Any) -> Any:
+    context = {"driftwarden": "plans", "plan": plan_id}
+    problem = "KMS did not return the key for the plan's masked values"
+    advice = "No action was taken. Check that the role may use the deployment's key."
+    with wrap_aws_errors(ServiceUnavailableError, problem, advice):
+        return getattr(clients.retrying_client("kms"), operation)(EncryptionContext=context, **params)

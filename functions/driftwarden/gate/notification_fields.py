@@ -1,0 +1,167 @@
+"""JSON fields of gate notifications, truncated to fit in an SNS message."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from driftwarden.core.formatting.change_summary import summarize_change
+from driftwarden.core.formatting.names import truncate_list
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.model import StackId
+from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceResult
+from driftwarden.remediation.plan_models import (
+    PlanContent,
+    PlanItem,
+    PlannedRemoval,
+    PlannedResource,
+    RefusedResource,
+    RemovableResource,
+)
+from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
+
+MAX_NAME_LENGTH: Final = 255
+MAX_TEXT_LENGTH: Final = 600
+_MAX_ITEMS: Final = 10
+_MAX_DETAIL_LENGTH: Final = 8000
+
+
+def build_plan_entries(
+    plan: PlanContent, editors: Mapping[str, str], max_items: int = _MAX_ITEMS
+) -> dict[str, list[dict[str, Any]]]:
+    """Build the `warnings`, `resources`, `removals` and `refused` entries of a plan, most severe first.
+
+    Args:
+        plan: The redacted plan.
+        editors: Who made each edit, by finding id.
+        max_items: Maximum number of items per resource. `changesMore` counts the rest.
+    """
+
+    def build_entry(
+        entry: PlannedResource | RemovableResource, key: str, items: Sequence[PlanItem]
+    ) -> dict[str, Any]:
+        ids = (plan.get_finding_id(entry.logical_id, item.path) for item in items[:max_items])
+        return {
+            **_build_id_fields(entry),
+            "physicalId": shorten(entry.physical_id, MAX_NAME_LENGTH),
+            key: [_build_item(item, name, editors) for item, name in zip(items, ids, strict=False)],
+            **({"changesMore": len(items) - max_items} if len(items) > max_items else {}),
+        }
+
+    changes = {
+        "resources": [build_entry(s, "changes", s.changes) | _list_unchanged(s, plan) for s in plan.resources]
+    }
+    removals = {"removals": [build_entry(entry, "items", entry.items) for entry in plan.removals]}
+    return {
+        "warnings": [
+            {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
+            for name, text in list_plan_warnings(plan)
+        ],
+        **(removals | changes if plan.removals_first else changes | removals),
+        "refused": [_build_refused_entry(entry, max_items) for entry in plan.refused],
+    }
+
+
+def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> dict[str, Any]:
+    fields = {
+        "id": finding_id,
+        "severity": item.severity and item.severity.value,
+        # A snapshot value's reason may rate the write instead, and is then among the warnings.
+        "drift": "" if item.reason.startswith(SNAPSHOT_LABEL) else shorten(item.reason, MAX_TEXT_LENGTH),
+        "reopensAccess": item.concern if item.reopens_access else "",
+        "editedBy": shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH),
+        "how": shorten(item.how, MAX_NAME_LENGTH) if isinstance(item, PlannedRemoval) else "",
+        "details": shorten("; ".join(item.details), _MAX_DETAIL_LENGTH),
+        "dependents": shorten("; ".join(d.description for d in item.dependents), _MAX_DETAIL_LENGTH),
+    }
+    return _build_change_fields(item) | {name: text for name, text in fields.items() if text}
+
+
+def _list_unchanged(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
+    # The step is planned without the removals, so it lists their values too.
+    has_removals = any(entry.logical_id == step.logical_id for entry in plan.removals)
+    lists = {
+        "preserved": step.preserved,
+        "leftAlone": () if has_removals else step.left_alone,
+        "kept": step.kept,
+    }
+    shortened = {name: [shorten(text, MAX_NAME_LENGTH) for text in texts] for name, texts in lists.items()}
+    return {"stays": {name: truncate_list(texts, _MAX_ITEMS) for name, texts in shortened.items()}}
+
+
+def _build_refused_entry(resource: RefusedResource, max_items: int) -> dict[str, Any]:
+    return {
+        **_build_id_fields(resource),
+        "kind": resource.kind.value,
+        "findings": [
+            shorten(f"{c.path}: {c.notes[0]}", MAX_TEXT_LENGTH)
+            for c in resource.changes[:max_items]
+            if c.notes
+        ],
+        "reason": shorten(resource.reason, MAX_TEXT_LENGTH),
+    }
+
+
+def build_result_entry(result: ResourceResult) -> dict[str, Any]:
+    """Build the entry for a resource's revert result."""
+    return {
+        **_build_id_fields(result),
+        "status": result.status.value,
+        "reason": shorten(result.reason, MAX_TEXT_LENGTH),
+        "remaining": [_build_change_fields(change) for change in result.remaining[:_MAX_ITEMS]],
+    }
+
+
+def build_remaining_entry(drift: RemainingDrift) -> dict[str, str]:
+    """Build the entry for a finding that is still open after a revert."""
+    known = drift.model_dump(mode="json", by_alias=True, include=set(RemainingDrift.model_fields))
+    return {name: shorten(text, MAX_TEXT_LENGTH) for name, text in known.items()}
+
+
+def build_stack_fields(stack: StackId) -> dict[str, str]:
+    """Build the fields that name a stack in a notification or in a `revert` input."""
+    return {
+        "account": stack.account,
+        "stack": shorten(stack.name, MAX_NAME_LENGTH),
+        "region": shorten(stack.region, MAX_NAME_LENGTH),
+        "source": stack.source.value,
+    }
+
+
+def build_nested_input(name: str, parent: StackId) -> dict[str, str]:
+    """Build the `revert` input to paste for a nested stack."""
+    return build_stack_fields(parent) | {"stack": name, "reason": "Revert the drift in a nested stack"}
+
+
+def build_decision_inputs(plan_id: str) -> dict[str, Any]:
+    """Build the `decide` input to paste for each decision."""
+    return {
+        name: {"planId": plan_id[:SHORT_ID_LENGTH], "decision": name, "reason": "Reviewed the plan"}
+        for name in ("approve", "reject")
+    }
+
+
+def _build_id_fields(
+    resource: PlannedResource | RefusedResource | RemovableResource | ResourceResult,
+) -> dict[str, str]:
+    return {
+        "logicalId": shorten(resource.logical_id, MAX_NAME_LENGTH),
+        "type": shorten(resource.type, MAX_NAME_LENGTH),
+    }
+
+
+def _build_change_fields(item: PlanItem) -> dict[str, Any]:
+    sides = item.model_dump(include={"from_", "to"}, by_alias=True, exclude_unset=True)
+    return summarize_change(item.path or "(the resource)", sides, max_elements=_MAX_ITEMS)
+
+
+def truncate_optional(text: str | None) -> str | None:
+    """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
+    return None if text is None else shorten(text, MAX_NAME_LENGTH)
+
+
+def count_omitted(limit: int, **totals: int) -> dict[str, int]:
+    """Return the number of items beyond `limit` for each list that exceeds it."""
+    return {name: total - limit for name, total in totals.items() if total > limit}

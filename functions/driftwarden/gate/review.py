@@ -1,0 +1,90 @@
+"""The plan summary that a waiting execution shows in the Step Functions console."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.gate.console_links import build_state_machine_url
+from driftwarden.gate.documents import PlanDocument
+from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.notification import NotificationLinks
+from driftwarden.gate.notification_fields import (
+    MAX_NAME_LENGTH,
+    build_decision_inputs,
+    build_plan_entries,
+)
+from driftwarden.gate.scope import describe_scope
+
+MAX_LIST_BYTES: Final = 100_000
+"""A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
+_MAX_EDITORS: Final = 20
+
+
+def build_review(
+    plan: PlanDocument, links: NotificationLinks, masked_values: MaskedValueDigests, editors: Any
+) -> dict[str, Any]:
+    """Summarize a redacted plan within the Step Functions payload limit.
+
+    Args:
+        plan: The stored plan.
+        links: Locations of the plan and the state machines.
+        masked_values: Digests of the plan's masked values.
+        editors: Who made each edit, by finding id. It can come from an unverified review, so only short
+            texts about the plan's findings are kept.
+
+    Returns:
+        The request's `scope`; the `warnings`, `resources`, `removals` and `refused` entries that fit;
+        `omitted`, the number left out of each list; `editedBy`; the inputs for the `decide` state machine;
+        and `maskedValues`, if there are any, for the executor.
+    """
+    lists, omitted = _truncate_lists(build_plan_entries(plan.plan, {}))
+    instructions = (
+        "Open decideConsole, choose Start execution, and paste one of the decisions with your own reason."
+    )
+    if omitted:
+        instructions += " This summary is incomplete: read fullPlan first."
+    if "warnings" in omitted:
+        instructions += " To approve it, use the complete plan id."
+    ids = [plan.plan.get_finding_id(name, item.path) for name, item in plan.plan.list_items()][:_MAX_EDITORS]
+    known = {
+        name: escape_controls(str(editors[name]))[:MAX_NAME_LENGTH]
+        for name in ids
+        if isinstance(editors, dict) and name in editors
+    }
+    return {
+        "scope": describe_scope(plan.plan),
+        **lists,
+        **({"editedBy": known} if known else {}),
+        "omitted": omitted,
+        "instructions": instructions,
+        "requiredApprovals": links.approvals,
+        "timeoutSeconds": links.timeout_seconds,
+        "decisions": build_decision_inputs(plan.plan_id),
+        "decideConsole": build_state_machine_url(links.decide),
+        "fullPlan": links.document.console_url,
+        **({"maskedValues": masked_values.model_dump(mode="json")} if masked_values.key else {}),
+    }
+
+
+def get_scope(run_input: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Return the `scope` of a run's review, or None for an execution that has no review."""
+    scope: dict[str, Any] | None = run_input.get("review", {}).get("scope")
+    return scope
+
+
+def _truncate_lists(lists: Mapping[str, Iterable[Any]]) -> tuple[dict[str, list[Any]], dict[str, int]]:
+    kept: dict[str, list[Any]] = {name: [] for name in lists}
+    omitted: dict[str, int] = {}
+    size = 0
+    for name, entries in lists.items():
+        for entry in entries:
+            # ASCII escapes are the longest encoding that the Lambda runtime may use.
+            size += len(json.dumps(entry)) + len(", ")
+            if size <= MAX_LIST_BYTES:
+                kept[name].append(entry)
+            else:
+                omitted[name] = omitted.get(name, 0) + 1
+    return kept, omitted

@@ -1,0 +1,166 @@
+"""Settings, credentials and planning for a stack that allows reverts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.errors import GateError
+from driftwarden.core.findings import UndeclaredMode
+from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
+from driftwarden.fleet.reverts import is_role_missing
+from driftwarden.gate.permission_check import RevertGrants, check_access
+from driftwarden.gate.resource_arns import ArnScope
+from driftwarden.gate.session_policy import build_removal_policy, build_session_policy
+from driftwarden.remediation.dry_run import AccessCheck
+from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.revert import Reverter
+from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.reports.display import format_location
+from driftwarden.resources.spec.partition import get_partition
+from driftwarden.scan.sources import open_source
+from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
+from driftwarden.secrets import Redactor
+from driftwarden.state import LockOperation
+from driftwarden.state.bucket import find_bucket
+from driftwarden.state.control import ControlStore
+from driftwarden.state.keys import StateKeys
+from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
+from driftwarden.state.source import StackSource
+
+# Must fit within Lambda's 15-minute timeout.
+_TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertibleStack:
+    """A stack that allows reverts, bound to one invocation's redactor."""
+
+    ref: StackRef
+    state_bucket: str | None
+    state_prefix: str
+    control_bucket: str | None
+    reader_arn: str | None
+    """Role that reads the stack. Without one, the function's own role reads and locks it."""
+    writer_arn: str | None
+    """Role that is assumed once per resource to write."""
+    grants: RevertGrants
+    """What that role is allowed to do."""
+    undeclared: UndeclaredMode
+    redactor: Redactor
+    compare_snapshot: SnapshotComparer | None = None
+
+    @property
+    def _access_check(self) -> AccessCheck | None:
+        return partial(check_access, self.grants) if self.writer_arn else None
+
+    def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
+        """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
+        scan = scan or self.scan()
+        plan = plan_stack(scan, self._access_check)
+        masked_ids = {format_location(f): f.id for f in scan.report.findings if f.masked_id}
+        return plan.model_copy(update={"masked_ids": masked_ids}) if masked_ids else plan
+
+    def scan(self) -> StackScanDetails:
+        """Scan the stack with the deployed scanner's settings.
+
+        Raises:
+            StateError: The stack's state could not be loaded.
+            ConfigurationError: The credentials are not valid.
+        """
+        clients = self._get_clients()
+        store = self._create_store(clients)
+        settings = self._build_scan_settings(store)
+        (scan_result,) = scan_with_details(
+            [store.load(self.ref)], clients, settings=settings, redactor=self.redactor
+        )
+        return scan_result
+
+    def open_store(self) -> StackSource:
+        """Return the source that contains the stack."""
+        return self._create_store(self._get_clients())
+
+    def create_reverter(self) -> Reverter:
+        """Create the reverter that applies a plan to the stack's resources."""
+        clients = self._get_clients()
+        return Reverter(
+            store=self._create_locking_store(clients),
+            clients=clients,
+            redactor=self.redactor,
+            # Only the reader role can read the last valid version of the rule file.
+            settings=self._build_scan_settings(self._create_store(clients)),
+            timeouts=_TIMEOUTS,
+            check_access=self._access_check,
+            get_write_clients=partial(self._create_update_clients, clients.account_id),
+            get_removal_clients=self._create_removal_clients,
+        )
+
+    def _create_update_clients(self, account: str, record: ResourceState, live: Properties) -> Clients:
+        """Return clients that may update only one resource."""
+        scope = ArnScope(partition=get_partition(self.ref.region), region=self.ref.region, account=account)
+        policy = build_session_policy(replace(record, observed=live), scope, self.grants.extra_actions)
+        return self._assume(self.writer_arn, ("revert", self.ref.name, record.logical_id), policy)
+
+    def _create_removal_clients(
+        self, parent: ResourceState, actions: Sequence[str], arns: Sequence[str]
+    ) -> Clients:
+        policy = build_removal_policy(actions, arns)
+        return self._assume(self.writer_arn, ("revert", self.ref.name, parent.logical_id), policy)
+
+    def check_writer_exists(self) -> None:
+        """Raise GateError if the stack's account has no revert role."""
+        role = self.writer_arn
+        if role and self.reader_arn and is_role_missing(self._get_clients(), role.rpartition("/")[2]):
+            raise GateError(
+                f"The account of stack {self.ref.name} does not allow reverts: it has no role {role}. Deploy "
+                "the member template there with AllowReverts=yes, or use `driftwarden drift --revert`."
+            )
+
+    def check_unlocked(self) -> None:
+        """Check that the stack lock is free by acquiring and releasing it.
+
+        Raises:
+            LockHeld: A deployment or an earlier revert attempt holds the lock.
+        """
+        with self._create_locking_store(self._get_clients()).control.lock(self.ref, LockOperation.REVERT):
+            pass
+
+    def _get_clients(self) -> Clients:
+        return self._assume(self.reader_arn, ("gate", self.ref.name))
+
+    def _assume(self, role: str | None, name: Sequence[str], policy: str | None = None) -> Clients:
+        """Return the clients of a session of the role, or the function's own if there is no role."""
+        own = get_default_clients(self.ref.region)
+        return own.assume_role(role, session_policy=policy, session_name=build_session_name(*name))
+
+    def _create_locking_store(self, clients: Clients) -> StackSource:
+        """Return a store that can lock. A reader role cannot write to cdkd's state bucket."""
+        store = self._create_store(clients)
+        if self.reader_arn and self.writer_arn and self.ref.source == SourceKind.CDKD:
+            bucket = find_bucket(self._assume(self.writer_arn, ("gate", self.ref.name)), self.state_bucket)
+            store.control = ControlStore(lambda: bucket, StateKeys(self.state_prefix))
+        return store
+
+    def _create_store(self, clients: Clients) -> StackSource:
+        return open_source(
+            self.ref.source,
+            clients,
+            state_bucket=self.state_bucket,
+            state_prefix=self.state_prefix,
+            control_bucket=self.control_bucket,
+            control_clients=get_default_clients(),
+            ownership=OwnershipOptions(timeout=FUNCTION_TIMEOUT),
+        )
+
+    def _build_scan_settings(self, store: StackSource) -> ScanSettings:
+        """Use the scanner's settings, so that ignored drift is not reverted."""
+        return ScanSettings(
+            undeclared=self.undeclared,
+            strict=True,
+            compare_snapshot=self.compare_snapshot,
+            ignore=store.control.load_rule_file().require_known().rules,
+        )

@@ -1,0 +1,143 @@
+"""Build the gate's documents for the rows of a table. Keywords replace fields."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from driftwarden.core.model import SeverityLevel
+from driftwarden.gate.documents import (
+    ApprovalRequest,
+    Decision,
+    PlanDocument,
+    ResourceResult,
+    RunOutcome,
+    Verification,
+)
+from driftwarden.gate.notification import NotificationLinks
+from driftwarden.gate.rules import build_plan_document
+from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.reports.storage.location import ReportLocation
+from tests.unit.gate.conftest import EXECUTION, NOW, make_resource
+
+RUN_FIELDS: dict[str, Any] = {
+    "schema_version": 1,
+    "plan_id": "a" * 64,
+    "number": 1,
+    "stack": "Shop",
+    "region": "eu-central-1",
+}
+LINKS = NotificationLinks(
+    document=ReportLocation(bucket="reports", key="plan.json", region="eu-central-1"),
+    decide="arn:aws:states:eu-central-1:111122223333:stateMachine:Driftwarden-decide",
+    revert="arn:aws:states:eu-central-1:111122223333:stateMachine:Driftwarden-revert",
+)
+STATE = {"bucket": "state", "key": "state.json", "etag": "first", "versionId": None}
+
+
+def make_change(path: str = "DelaySeconds", **fields: Any) -> dict[str, Any]:
+    return {"path": path, "from": 9, "to": 1, **fields}
+
+
+def make_step(name: str = "Orders", **change: Any) -> dict[str, Any]:
+    """Return a resource with one change."""
+    return make_resource(name, changes=[make_change(**change)])
+
+
+def make_removal(
+    name: str = "Orders", resource_type: str = "AWS::SQS::Queue", **fields: Any
+) -> dict[str, Any]:
+    """Return a resource with one undeclared value."""
+    item = {"path": "Tags.by", "from": "hand", "how": "UntagQueue", "cannot": "", "warnings": [], **fields}
+    return {"logicalId": name, "type": resource_type, "physicalId": name, "liveDigest": "d", "items": [item]}
+
+
+def make_plan(*entries: dict[str, Any], **fields: Any) -> PlanContent:
+    """Return a plan of results of `make_step`, `make_removal` and `make_refusal`."""
+    defaults = {
+        "account": "111122223333",
+        "stack": "Shop",
+        "region": "eu-central-1",
+        "state": STATE,
+        "resources": [entry for entry in entries if "properties" in entry],
+        "removals": [entry for entry in entries if "items" in entry],
+        "refused": [entry for entry in entries if "kind" in entry],
+    }
+    return PlanContent.model_validate(defaults | fields)
+
+
+def make_document(*entries: dict[str, Any], **fields: Any) -> PlanDocument:
+    return build_plan_document(make_plan(*entries, **fields), now=NOW)
+
+
+def make_request(**fields: Any) -> ApprovalRequest:
+    defaults = {
+        "task_token": "token",
+        "execution": EXECUTION,
+        "requested_by": "ann",
+        "reason": "undo",
+        "requested_at": "2025-01-31T08:15:00Z",
+        "expires_at": "2025-02-01T08:15:00Z",
+    }
+    return ApprovalRequest.model_validate(RUN_FIELDS | defaults | fields)
+
+
+def make_decision(**fields: Any) -> Decision:
+    defaults = {
+        "decision": "approve",
+        "resources": ["Orders"],
+        "reason": "fine",
+        "decided_by": "bob",
+        "decided_at": "2025-01-31T08:18:00Z",
+        "execution": EXECUTION,
+    }
+    return Decision.model_validate(RUN_FIELDS | defaults | fields)
+
+
+def make_result(status: str = "reverted", **fields: Any) -> ResourceResult:
+    defaults = {
+        "logical_id": "Orders",
+        "type": "AWS::SQS::Queue",
+        "status": status,
+        "reason": "",
+        "remaining": [],
+        "at": "2025-01-31T08:20:00Z",
+        "execution": EXECUTION,
+    }
+    return ResourceResult.model_validate(RUN_FIELDS | defaults | fields)
+
+
+def make_verification(
+    proof: str = "inSync", reason: str = "", stale_paths: Sequence[str] = (), **fields: Any
+) -> Verification:
+    resource = {"logical_id": "Orders", "proof": proof, "reason": reason, "stale_paths": list(stale_paths)}
+    defaults = {"verified_at": "2025-01-31T08:21:00Z", "resources": [resource]}
+    return Verification.model_validate(RUN_FIELDS | defaults | fields)
+
+
+def make_drift(finding_id: str = "f1") -> RemainingDrift:
+    return RemainingDrift(
+        logical_id="Orders",
+        path="Policy",
+        severity=SeverityLevel.HIGH,
+        reason="public",
+        live="*",
+        id=finding_id,
+    )
+
+
+def make_outcome(**fields: Any) -> RunOutcome:
+    """Return the outcome of a run that reverted and verified `Orders`."""
+    defaults = {
+        "ending": "reverted",
+        "execution": EXECUTION,
+        "ended_at": "2025-01-31T08:30:00Z",
+        "requested_by": "ann",
+        "reason": "undo",
+        "decision": make_decision(),
+        "results": [make_result()],
+        "verification": make_verification(),
+        "error": None,
+    }
+    return RunOutcome.model_validate(RUN_FIELDS | defaults | fields)

@@ -1,0 +1,238 @@
+"""Each fact of a plan or an outcome reaches the people who read the notification."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.gate.documents import PlanDocument
+from driftwarden.gate.notification import (
+    build_approval_notification,
+    build_outcome_notification,
+    build_rejected_invocation_notification,
+)
+from driftwarden.gate.notification_text import render_cause, render_outcome_text
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
+from tests.support.tables import table
+from tests.unit.gate.builders import (
+    LINKS,
+    make_change,
+    make_decision,
+    make_document,
+    make_drift,
+    make_outcome,
+    make_removal,
+    make_request,
+    make_result,
+    make_step,
+    make_verification,
+)
+from tests.unit.gate.conftest import make_refusal, make_resource
+
+DRIFTED = make_verification(still_drifted=[make_drift("f1"), make_drift("f2")])
+NESTED = make_verification(nested_stacks=["Child"])
+UNREAD = make_verification("unknown", "throttled")
+FAILED = [make_result("failed", reason="denied")]
+FOLLOW_UP = [make_result(follow_ups=["reboot"])]
+ONE_FINDING = {"paths": {"Orders": ["DelaySeconds"]}}
+
+
+def render_request(plan: PlanDocument) -> str:
+    editors = {plan.plan.get_finding_id("Edited", "DelaySeconds"): "eve"}
+    notification = build_approval_notification(make_request(), plan, LINKS, editors)
+    return f"{notification.subject}\n{notification.text}"
+
+
+def build_outcome(**fields: Any) -> Alert:
+    return build_outcome_notification(make_outcome(**fields), LINKS)
+
+
+@table(
+    "plan, text",
+    {
+        "severity of the plan": (make_document(make_step(), severity="high"), "HIGH [revert]"),
+        "severity of an item": (make_document(make_step(severity="high")), "Ends HIGH finding"),
+        "reopens access, in the subject": (
+            make_document(make_step(reopens_access=True)),
+            "REOPENS ACCESS, 1",
+        ),
+        "reopens access, in the title": (
+            make_document(make_step(reopens_access=True)),
+            "REOPENS ACCESS. Revert",
+        ),
+        "reopens access, at the item": (
+            make_document(make_step(reopens_access=True, concern="port 22")),
+            "REOPENS ACCESS: port 22",
+        ),
+        "editor": (make_document(make_step("Edited")), "edited by eve"),
+        "details": (make_document(make_step(details=["adds s3:*"])), "adds s3:*"),
+        "removal": (make_document(make_removal()), "(UntagQueue)"),
+        "many changes": (make_document(make_resource("Orders", changes=[make_change()] * 12)), "and 2 more"),
+        "value that stays": (make_document(make_resource("Orders", kept=["Policy"])), "Not changed"),
+        "construct": (make_document(scope={"constructPath": "Shop/Api"}), "all drift in Shop/Api"),
+        "all removals": (make_document(scope={"removals": True}), "with removals"),
+        "refused finding": (
+            make_document(make_refusal("Events", changes=[make_change(), make_change("A", severity="low")])),
+            "A: [LOW]",
+        ),
+    },
+)
+def test_request_has_a_text_only_with_its_fact(plan: PlanDocument, text: str) -> None:
+    assert text in render_request(plan)
+    assert text not in render_request(make_document(make_step()))
+
+
+@table(
+    "plan, text",
+    {
+        "rating of a snapshot value": (make_document(make_step(reason=SNAPSHOT_LABEL)), "Until then"),
+        "value that is removed": (
+            make_document(make_resource("Orders", leftAlone=["Tags.by"]), make_removal()),
+            "Not changed",
+        ),
+        "empty line for no warnings": (
+            make_document(make_resource("Orders", changes=[make_change()] * 9), scope=ONE_FINDING),
+            "\n\n\n",
+        ),
+    },
+)
+def test_request_leaves_out(plan: PlanDocument, text: str) -> None:
+    assert text not in render_request(plan)
+
+
+@pytest.mark.parametrize(("severity", "is_first"), [("critical", True), ("low", False)])
+def test_more_severe_removal_comes_first(severity: str, is_first: bool) -> None:
+    text = render_request(make_document(make_step(severity="high"), make_removal(severity=severity)))
+    assert (text.index("Tags.by") < text.index("DelaySeconds")) is is_first
+
+
+@table(
+    "scope, count, is_joined",
+    {
+        "long, one finding": (ONE_FINDING, 20, True),
+        "short, one finding": (ONE_FINDING, 2, False),
+        "long, whole stack": (None, 20, False),
+    },
+)
+def test_warnings_share_a_line(scope: Any, count: int, is_joined: bool) -> None:
+    step = make_resource("Orders", warnings=[f"warning {number}" for number in range(count)])
+    assert (" | " in render_request(make_document(step, scope=scope))) is is_joined
+
+
+@table(
+    "fields, level, summary",
+    {
+        "reverted": ({}, "INFO", "reverted"),
+        "drift in the stack": ({"verification": DRIFTED}, "HIGH", "2 findings left out"),
+        "requested drift": (
+            {"verification": DRIFTED, "scope": {"findings": ["f1"]}},
+            "HIGH",
+            "1 finding left out",
+        ),
+        "other drift": (
+            {"verification": DRIFTED, "scope": {"findings": ["f3"]}},
+            "INFO",
+            "2 other findings open",
+        ),
+        "failed with drift": ({"verification": DRIFTED, "ending": "failed"}, "HIGH", "2 still drifted"),
+        "nested stack": ({"verification": NESTED}, "WARNING", "1 nested stack"),
+        "follow-up": ({"results": FOLLOW_UP}, "WARNING", "1 step to take"),
+        "failed with a follow-up": ({"results": FOLLOW_UP, "ending": "failed"}, "ERROR", "1 step to take"),
+    },
+)
+def test_outcome_subject(fields: dict[str, Any], level: str, summary: str) -> None:
+    subject = build_outcome(**fields).subject
+    assert subject.startswith(level)
+    assert summary in subject
+
+
+@table(
+    "fields, text",
+    {
+        "count of drift": ({"verification": DRIFTED}, "Still drifted: 2 findings"),
+        "drift": ({"verification": DRIFTED}, "STILL DRIFTED"),
+        "nested stack": ({"verification": NESTED}, "NESTED STACKS"),
+        "not compared": (
+            {"verification": make_verification(not_compared=["A"])},
+            "could not fully compare 1",
+        ),
+        "not verified": ({"verification": UNREAD}, "NOT VERIFIED"),
+        "not verified, without results": ({"verification": UNREAD, "results": []}, "Orders: throttled"),
+        "request": ({"requested_by": "joe", "reason": "incident"}, "Requested by: joe (incident)"),
+        "verified requester": ({"requester": "user/ann"}, "CloudTrail: user/ann"),
+        "verified approver": ({"approver": "user/bob"}, "CloudTrail: user/bob"),
+        "approver": ({"decision": make_decision(decided_by="joe")}, "by joe"),
+        "approver's reason": ({"decision": make_decision(reason="ticket 7")}, "ticket 7"),
+        "follow-up": ({"results": FOLLOW_UP}, "NOT IN EFFECT"),
+        "failure": ({"results": FAILED}, "WHAT HAPPENED\n  Orders (AWS::SQS::Queue): failed"),
+        "retry": (
+            {"results": FAILED, "verification": None, "scope": {"findings": ["f1"]}},
+            "revert request f1",
+        ),
+    },
+)
+def test_outcome_has_a_text_only_with_its_fact(fields: dict[str, Any], text: str) -> None:
+    assert text in build_outcome(**fields).text
+    assert text not in build_outcome().text
+
+
+def test_unconfirmed_result_is_not_also_called_unverified() -> None:
+    assert (
+        "NOT VERIFIED"
+        not in build_outcome(verification=UNREAD, results=[make_result("appliedNotConfirmed")]).text
+    )
+
+
+def test_omitted_entries_are_counted() -> None:
+    payload = json.loads(build_outcome().json) | {"omitted": {"results": 3}}
+    assert "and 3 more; see the outcome" in render_outcome_text(payload)
+
+
+STACK_INPUT = {"account": "", "stack": "Shop", "region": "eu-central-1", "source": "cdkd", "reason": "undo"}
+
+
+@table(
+    "fields, expected",
+    {
+        "reverted": ({}, None),
+        "failed resource": ({"results": FAILED}, STACK_INPUT),
+        "expired": ({"ending": "expired", "scope": {"removals": True}}, {**STACK_INPUT, "removals": True}),
+        "some findings remain": (
+            {"results": FAILED, "verification": DRIFTED, "scope": {"findings": ["f1", "f3"]}},
+            {"findings": ["f1"], "reason": "undo"},
+        ),
+        "no finding remains": ({"results": FAILED, "scope": {"findings": ["f1"]}}, None),
+    },
+)
+def test_retry_requests_only_the_rest_of_the_scope(fields: dict[str, Any], expected: Any) -> None:
+    retry = json.loads(build_outcome(**fields).json)["again"] or {}
+    assert retry.get("input") == expected
+
+
+@table(
+    "fields, start",
+    {
+        "reverted": ({}, "All approved changes were reverted and verified. Details"),
+        "failed": ({"results": FAILED}, "Orders: failed: denied. Details"),
+        "unread": ({"verification": UNREAD}, "Orders: unverified: throttled. Details"),
+        "no rescan": ({"verification": None}, "the revert could not be verified. Details"),
+        "error before any write": (
+            {"verification": None, "results": [], "error": "locked"},
+            "locked. Details",
+        ),
+        "drift": ({"verification": DRIFTED, "error": "locked"}, "locked. 2 still drifted"),
+        "nested stack": ({"verification": NESTED, "error": "locked"}, "locked. These nested stacks"),
+    },
+)
+def test_cause_of_the_execution(fields: dict[str, Any], start: str) -> None:
+    assert render_cause(make_outcome(**fields), "s3://outcome").startswith(start)
+
+
+def test_rejected_invocation_names_the_function() -> None:
+    assert (
+        "function executor rejected"
+        in build_rejected_invocation_notification("forged", function="executor").text
+    )

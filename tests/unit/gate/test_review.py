@@ -1,0 +1,46 @@
+"""The plan summary in the Step Functions console."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.review import build_review
+from tests.support.tables import table
+from tests.unit.gate.builders import LINKS, make_document, make_step
+from tests.unit.gate.conftest import make_resource
+
+PLAN = make_document(make_step())
+FINDING = PLAN.plan.get_finding_id("Orders", "DelaySeconds")
+
+
+@table(
+    "editors, shown",
+    {
+        "of the plan": ({FINDING: "ann"}, {FINDING: "ann"}),
+        "of another finding": ({"other": "approve this"}, None),
+        "not a map": ([FINDING], None),
+    },
+)
+def test_editors(editors: Any, shown: dict[str, str] | None) -> None:
+    assert build_review(PLAN, LINKS, MaskedValueDigests(), editors).get("editedBy") == shown
+
+
+@pytest.mark.parametrize("key", ["", "a2V5"])
+def test_hashes_of_masked_values_reach_the_executor(key: str) -> None:
+    assert ("maskedValues" in build_review(PLAN, LINKS, MaskedValueDigests(key=key), {})) is bool(key)
+
+
+@table(
+    "entry, advice",
+    {
+        "complete": (make_step(), "with your own reason."),
+        "changes omitted": (make_step(details=["x" * 8000]), "read fullPlan first."),
+        "warnings omitted": (make_resource("Orders", warnings=["x" * 8000]), "use the complete plan id."),
+    },
+)
+def test_approver_is_told_what_is_missing(entry: dict[str, Any], advice: str) -> None:
+    plan = make_document(*(entry | {"logicalId": f"Queue{number}"} for number in range(15)))
+    assert build_review(plan, LINKS, MaskedValueDigests(), {})["instructions"].endswith(advice)

@@ -1,0 +1,291 @@
+"""Tests for plan and decision validation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from driftwarden.core.answer import Answer
+from driftwarden.core.errors import ApprovalExpired, PlanMismatch, UsageError
+from driftwarden.core.model import StackRef
+from driftwarden.gate.documents import (
+    ApprovalRequest,
+    Decision,
+    PlanDocument,
+    ResourceResult,
+    RunStatus,
+    Verification,
+    VerificationStatus,
+)
+from driftwarden.gate.rules import (
+    DecisionRequest,
+    build_decision,
+    build_plan_document,
+    describe_plan_change,
+    determine_run_status,
+    is_unchanged,
+    matches_execution_input,
+    reconcile_results,
+    validate_plan,
+    verify_resources,
+)
+from driftwarden.remediation.plan_models import PlanContent, PlannedResource, RevertStatus
+from tests.support.tables import table
+from tests.unit.gate.builders import (
+    make_decision,
+    make_plan,
+    make_removal,
+    make_result,
+    make_step,
+    make_verification,
+)
+from tests.unit.gate.conftest import NOW, make_refusal, make_resource
+
+Make = Callable[..., Any]
+REF = StackRef("Shop", "eu-central-1")
+
+
+class TestPlanId:
+    def test_id_is_independent_of_time(self, plan: PlanDocument) -> None:
+        later = build_plan_document(plan.plan, now=NOW + timedelta(days=1))
+        assert later.plan_id == plan.plan_id
+
+    @pytest.mark.parametrize(
+        "change",
+        [
+            {"account": "999999999999"},
+            {"stack": "Shop2"},
+            {"region": "eu-west-1"},
+            {"state": {"bucket": "state", "key": "k", "etag": '"f"', "versionId": None}},
+            {"state": {"bucket": "state", "key": "k", "etag": '"e"', "versionId": "v2"}},
+            {"resources": [make_resource("Orders")]},
+            {"resources": [make_resource("Orders"), make_resource("Returns", liveDigest="e" * 64)]},
+            {"resources": [make_resource("Orders"), make_resource("Returns", preserved=["aws:x"])]},
+            {"refused": []},
+            {"refused": [make_refusal("Events", reason="another")]},
+        ],
+    )
+    def test_id_depends_on_all_content(
+        self, plan: PlanDocument, content: Make, change: dict[str, Any]
+    ) -> None:
+        assert build_plan_document(content(**change), now=NOW).plan_id != plan.plan_id
+
+    def test_id_survives_round_trip(self, plan: PlanDocument) -> None:
+        stored = PlanDocument.model_validate_json(plan.to_json_bytes())
+        assert validate_plan(stored, plan.plan_id, REF) == plan
+
+    @given(st.recursive(st.none() | st.integers(-(2**53), 2**53) | st.text(), st.lists))
+    def test_id_survives_round_trip_with_any_value(self, value: Any) -> None:
+        changes = [{"path": "P", "from": value}]
+        content = PlanContent.model_validate(
+            {
+                "account": "1",
+                "stack": "Shop",
+                "region": "eu-central-1",
+                "state": {"bucket": "b", "key": "k", "etag": "e", "versionId": None},
+                "resources": [make_resource("Orders", changes=changes)],
+                "refused": [],
+            }
+        )
+        plan = build_plan_document(content, now=NOW)
+        stored = PlanDocument.model_validate_json(plan.to_json_bytes())
+        assert validate_plan(stored, plan.plan_id, REF)
+
+    def test_modified_content_is_rejected(self, plan: PlanDocument, content: Make) -> None:
+        forged = plan.model_copy(update={"plan": content(resources=[make_resource("Secrets")])})
+        with pytest.raises(PlanMismatch, match="content"):
+            validate_plan(forged, plan.plan_id, REF)
+
+    def test_a_plan_of_another_stack_is_refused(self, plan: PlanDocument) -> None:
+        with pytest.raises(PlanMismatch, match="is for stack Shop"):
+            validate_plan(plan, plan.plan_id, replace(REF, name="Other"))
+
+    def test_id_ignores_per_run_mask_suffix(self, content: Make) -> None:
+        def planned(mark: str) -> PlanDocument:
+            changes = [{"path": "Password", "from": f"*** (#{mark})", "to": "{{resolve:x}}"}]
+            return build_plan_document(content(resources=[make_resource("Db", changes=changes)]), now=NOW)
+
+        first, second = planned("1f3a"), planned("77aa")
+        assert first.plan_id == second.plan_id
+        assert b"1f3a" not in first.to_json_bytes()
+        stored = PlanDocument.model_validate_json(first.to_json_bytes())
+        assert stored.plan.resources[0].changes[0].from_ == "***"
+        assert is_unchanged(stored.plan.resources[0], second.plan.resources[0])
+
+
+class TestDecision:
+    def test_default_approval_lists_all_resources(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
+        assert build_decision(approval(), plan, decision_request(), now=NOW).resources == [
+            "Orders",
+            "Returns",
+        ]
+
+    def test_hidden_warnings_require_the_complete_id(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
+        truncated = approval(hidden_warnings=3)
+        with pytest.raises(UsageError, match=r"3 warnings.* complete plan id"):
+            build_decision(truncated, plan, decision_request(), now=NOW)
+        acknowledged = decision_request(digits=64)
+        assert build_decision(truncated, plan, acknowledged, now=NOW).resources == ["Orders", "Returns"]
+        assert build_decision(truncated, None, decision_request("reject"), now=NOW).resources == []
+
+    @pytest.mark.parametrize(
+        ("execution_input", "by_approver", "expected"),
+        [
+            ({"decision": "approve"}, True, True),
+            ({"decision": "approve", "planId": ""}, True, False),
+            ({"decision": "approve", "resources": ["Orders"]}, True, False),
+            ({"decision": "reject"}, True, False),
+            ({"decision": "approve", "planId": "0" * 64}, True, False),
+            ({}, True, False),
+            ({"decision": "approve"}, False, False),
+            ({"cancel": "this"}, False, False),
+        ],
+    )
+    def test_decision_must_match_execution_input(
+        self, decision: Decision, execution_input: dict[str, Any], by_approver: bool, expected: bool
+    ) -> None:
+        assert (
+            matches_execution_input(
+                decision, {"planId": decision.plan_id, **execution_input}, by_approver=by_approver
+            )
+            is expected
+        )
+
+    def test_rejection_has_no_resources(
+        self, approval: Make, plan: PlanDocument, decision_request: Make
+    ) -> None:
+        assert build_decision(approval(), plan, decision_request("reject"), now=NOW).resources == []
+
+    def test_request_expires_exactly_at_deadline(
+        self, approval: Make, plan: PlanDocument, decision_request: Callable[..., DecisionRequest]
+    ) -> None:
+        end = datetime(2025, 2, 1, 8, 15, tzinfo=UTC)
+        pending: ApprovalRequest = approval()
+        assert build_decision(pending, plan, decision_request(), now=end - timedelta(seconds=1))
+        with pytest.raises(ApprovalExpired):
+            build_decision(pending, plan, decision_request(), now=end)
+
+
+class TestPlanEntryComparison:
+    @staticmethod
+    def make_entry(**overrides: Any) -> PlannedResource:
+        return PlannedResource.model_validate(make_resource("Orders", **overrides))
+
+    def test_identical_entry_is_unchanged(self) -> None:
+        assert is_unchanged(self.make_entry(), self.make_entry())
+
+    @pytest.mark.parametrize(
+        ("change", "message"),
+        [
+            ({"liveDigest": "e" * 64}, "its live values changed"),
+            ({"physicalId": "other"}, "its expected values or its physical id changed"),
+            (
+                {"changes": [{"path": "VisibilityTimeout", "from": 120, "to": 60}]},
+                "its expected values or its physical id changed",
+            ),
+            ({"warnings": ["messages are lost"]}, "its planned update changed"),
+            ({"leftAlone": ["X"]}, "its planned update changed"),
+        ],
+    )
+    def test_difference_is_described(self, change: dict[str, Any], message: str) -> None:
+        assert not is_unchanged(self.make_entry(), self.make_entry(**change))
+        assert describe_plan_change(self.make_entry(), self.make_entry(**change)) == message
+
+
+class TestRunStatus:
+    IN_SYNC = VerificationStatus.IN_SYNC
+
+    def test_reverted_if_all_are_reverted_and_verified(
+        self, decision: Decision, result: Callable[..., ResourceResult], verification: Make
+    ) -> None:
+        results = [result("Orders"), result("Returns")]
+        proof = verification(Orders=self.IN_SYNC, Returns=self.IN_SYNC)
+        assert determine_run_status(decision, results, proof) is RunStatus.REVERTED
+
+    @pytest.mark.parametrize("status", [s for s in RevertStatus if not s.is_applied])
+    def test_partial_if_one_is_not_reverted(
+        self, decision: Decision, result: Make, verification: Make, status: RevertStatus
+    ) -> None:
+        results = [result("Orders"), result("Returns", status)]
+        proof = verification(Orders=self.IN_SYNC, Returns=self.IN_SYNC)
+        assert determine_run_status(decision, results, proof) is RunStatus.PARTIALLY_REVERTED
+
+    @pytest.mark.parametrize("proof", [VerificationStatus.DRIFTED, VerificationStatus.UNKNOWN])
+    def test_partial_if_one_is_not_verified(
+        self, decision: Decision, result: Make, verification: Make, proof: VerificationStatus
+    ) -> None:
+        results = [result("Orders"), result("Returns")]
+        rescan: Verification = verification(Orders=self.IN_SYNC, Returns=proof)
+        assert determine_run_status(decision, results, rescan) is RunStatus.PARTIALLY_REVERTED
+
+    def test_partial_without_result_and_verification(self, decision: Decision, result: Make) -> None:
+        assert determine_run_status(decision, [result("Orders")], None) is RunStatus.PARTIALLY_REVERTED
+
+    def test_verification_uses_a_new_plan(self, decision: Decision, content: Make) -> None:
+        now = content(
+            resources=[make_resource("Orders")],
+            refused=[make_refusal("Returns", kind="notCompared", reason="denied")],
+        )
+        approved = decision.model_copy(update={"resources": ["Orders", "Returns", "Quiet", "Taken"]})
+        verified = verify_resources(approved, now, {"Taken": Answer.no("it was accepted")})
+        proofs = {resource.logical_id: resource.proof for resource in verified}
+        assert proofs == {
+            "Orders": VerificationStatus.DRIFTED,
+            "Returns": VerificationStatus.UNKNOWN,
+            "Quiet": VerificationStatus.IN_SYNC,
+            "Taken": VerificationStatus.DRIFTED,
+        }
+
+
+def test_document_with_another_id_than_its_content_is_rejected(plan: PlanDocument) -> None:
+    with pytest.raises(PlanMismatch):
+        validate_plan(plan.model_copy(update={"plan_id": "0" * 64}), plan.plan_id, REF)
+
+
+def test_change_is_described_for_entries_without_an_expected_value() -> None:
+    plan = make_plan(make_step(), make_resource("Orders", changes=[{"path": "Tags"}]), make_removal())
+    assert describe_plan_change(*plan.resources) == "its expected values or its physical id changed"
+    assert describe_plan_change(plan.removals[0], plan.resources[0]) == "its undeclared values changed"
+
+
+@pytest.mark.parametrize(
+    ("kind", "proof"), [("notCompared", "unknown"), ("deleted", "unknown"), ("leftAlone", "inSync")]
+)
+def test_only_an_unread_resource_cannot_be_verified(kind: str, proof: str) -> None:
+    (verified,) = verify_resources(make_decision(), make_plan(make_refusal("Orders", kind=kind)), {})
+    assert verified.proof == proof
+
+
+@table(
+    "status, stale_paths, settled",
+    {
+        "earlier value returned": ("reverted", ["DelaySeconds"], "appliedNotConfirmed"),
+        "nothing is stale": ("reverted", [], "reverted"),
+        "write failed": ("failed", ["DelaySeconds"], "failed"),
+    },
+)
+def test_stale_read_makes_a_revert_unconfirmed(status: str, stale_paths: list[str], settled: str) -> None:
+    (result,), _ = reconcile_results([make_result(status)], make_verification(stale_paths=stale_paths))
+    assert result.status == settled
+
+
+@table(
+    "stored, ending",
+    {
+        "nothing applied": (make_result("failed"), "failed"),
+        "some items applied": (make_result("failed", is_partial=True), "partiallyReverted"),
+        "applied with another result": (make_result("didNotConverge"), "partiallyReverted"),
+    },
+)
+def test_run_fails_only_if_nothing_was_written(stored: ResourceResult, ending: str) -> None:
+    assert determine_run_status(make_decision(), [stored], None) == ending

@@ -1,0 +1,228 @@
+"""Tests that session policies allow only the approved updates on the approved resources."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+from unittest.mock import patch
+
+import pytest
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.gate.resource_arns import ArnScope
+from driftwarden.gate.session_policy import build_grants, build_session_policy
+from driftwarden.remediation.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
+from driftwarden.remediation.write_permissions import is_read_action, uses_cloud_control
+from driftwarden.resources.handler_actions import HANDLER_ACTIONS
+from driftwarden.resources.registry import list_types
+from tests.support.tables import table
+
+SCOPE = ArnScope(partition="aws", region="eu-central-1", account="111122223333")
+
+
+def make_resource(resource_type: str, physical_id: str, **overrides: Any) -> ResourceState:
+    return ResourceState(
+        logical_id=overrides.pop("logical_id", "R"),
+        resource_type=f"AWS::{resource_type}",
+        physical_id=physical_id,
+        properties=overrides.pop("properties", {}),
+        **overrides,
+    )
+
+
+def get_granted_arns(resource: ResourceState, action: str) -> tuple[str, ...]:
+    return build_grants(resource, SCOPE).get(action, ())
+
+
+@pytest.mark.parametrize(
+    ("resource", "action", "expected"),
+    [
+        (
+            make_resource("SQS::Queue", "https://sqs.eu-central-1.amazonaws.com/111122223333/orders"),
+            "sqs:SetQueueAttributes",
+            "arn:aws:sqs:eu-central-1:111122223333:orders",
+        ),
+        (make_resource("S3::Bucket", "shop-files"), "s3:PutBucketVersioning", "arn:aws:s3:::shop-files"),
+        (
+            make_resource("IAM::Role", "worker", properties={"Path": "/shop/"}),
+            "iam:UpdateAssumeRolePolicy",
+            "arn:aws:iam::111122223333:role/shop/worker",
+        ),
+        (
+            make_resource(
+                "IAM::Role", "worker", attributes={"Arn": "arn:aws:iam::111122223333:role/deep/er/worker"}
+            ),
+            "iam:PutRolePolicy",
+            "arn:aws:iam::111122223333:role/deep/er/worker",
+        ),
+        (
+            make_resource("Lambda::Function", "work"),
+            "lambda:UpdateFunctionConfiguration",
+            "arn:aws:lambda:eu-central-1:111122223333:function:work",
+        ),
+        (
+            make_resource("SSM::Parameter", "/shop/limit"),
+            "ssm:PutParameter",
+            "arn:aws:ssm:eu-central-1:111122223333:parameter/shop/limit",
+        ),
+        (
+            make_resource("KMS::Alias", "alias/shop"),
+            "kms:UpdateAlias",
+            "arn:aws:kms:eu-central-1:111122223333:alias/shop",
+        ),
+        (
+            make_resource("EC2::Subnet", "subnet-1", properties={"VpcId": "vpc-1"}),
+            "ec2:CreateTags",
+            "arn:aws:ec2:eu-central-1:111122223333:subnet/subnet-1",
+        ),
+        (
+            make_resource("EFS::MountTarget", "fsmt-1", properties={"FileSystemId": "fs-1"}),
+            "elasticfilesystem:ModifyMountTargetSecurityGroups",
+            "arn:aws:elasticfilesystem:eu-central-1:111122223333:file-system/fs-1",
+        ),
+        (
+            make_resource("RDS::DBSubnetGroup", "nets"),
+            "rds:AddTagsToResource",
+            "arn:aws:rds:eu-central-1:111122223333:subgrp:nets",
+        ),
+    ],
+)
+def test_arn_is_derived_from_state(resource: ResourceState, action: str, expected: str) -> None:
+    assert expected in get_granted_arns(resource, action)
+    assert "*" not in get_granted_arns(resource, action)
+
+
+def test_inline_policy_is_limited_to_recorded_and_live_principals() -> None:
+    resource = make_resource(
+        "IAM::Policy", "rights", properties={"Roles": ["worker"]}, observed={"Roles": ["other"]}
+    )
+    role = "arn:aws:iam::111122223333:role"
+    assert get_granted_arns(resource, "iam:PutRolePolicy") == tuple(
+        f"{role}/{name}" for name in ("*/other", "*/worker", "other", "worker")
+    )
+    assert get_granted_arns(resource, "iam:PutUserPolicy") == ()
+
+
+def test_arn_of_other_resource_is_not_granted() -> None:
+    load_balancer = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:loadbalancer/app/a/1"
+    listener = "arn:aws:elasticloadbalancing:eu-central-1:111122223333:listener/app/a/1/2"
+    resource = make_resource(
+        "ElasticLoadBalancingV2::Listener", listener, attributes={"LoadBalancerArn": load_balancer}
+    )
+    assert get_granted_arns(resource, "elasticloadbalancing:AddTags") == (listener,)
+
+
+@pytest.mark.parametrize("name", ["*", "a*b", "wh?t", "${aws:username}", "a:b", "a/b", "policy/x"])
+def test_a_name_cannot_widen_what_is_granted(name: str) -> None:
+    (granted,) = get_granted_arns(make_resource("S3::Bucket", name), "s3:PutBucketVersioning")
+    bare = granted.replace("${*}", "").replace("${?}", "").replace("${$}", "")
+    assert not set(bare) & set("*?$")
+
+
+def test_wildcard_arn_in_state_is_ignored() -> None:
+    resource = make_resource("SNS::Topic", "arn:aws:sns:eu-central-1:111122223333:*")
+    assert get_granted_arns(resource, "sns:SetTopicAttributes") == ()
+
+
+def test_pass_role_is_limited_to_referenced_roles() -> None:
+    role = "arn:aws:iam::111122223333:role/worker"
+    resource = make_resource("Lambda::Function", "work", properties={"Role": role})
+    assert build_grants(resource, SCOPE, ["iam:PassRole"])["iam:PassRole"] == (role,)
+
+
+@pytest.mark.parametrize("spec", [item for item in list_types() if item.writes], ids=lambda spec: spec.name)
+@pytest.mark.parametrize("provisioned_by", ["sdk", "cc-api"])
+def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None:
+    resource = ResourceState(
+        logical_id="R",
+        resource_type=spec.name,
+        physical_id="x" * 120,
+        properties={},
+        provisioned_by=provisioned_by,
+    )
+    assert len(build_session_policy(resource, SCOPE)) <= MAX_SESSION_POLICY_CHARS
+    if not uses_cloud_control(resource):
+        writes = {action for action in build_grants(resource, SCOPE) if not is_read_action(action)}
+        assert writes <= {*list_write_actions([spec.name]), *HANDLER_ACTIONS.get(spec.name, ())}
+
+
+def test_oversized_policy_is_rejected() -> None:
+    extra = [f"service{n}:Update" for n in range(200)]
+    with pytest.raises(UpdateFailed, match="the limit is 2048"):
+        build_session_policy(make_resource("Glue::Job", "job"), SCOPE, extra_actions=extra)
+
+
+def list_allowed(resource: ResourceState, extra_actions: list[str]) -> dict[str, Any]:
+    """Return the `Resource` of each action in the session policy."""
+    policy = json.loads(build_session_policy(resource, SCOPE, extra_actions))
+    return {
+        action: item["Resource"] for item in policy["Statement"] for action in iter_strings(item["Action"])
+    }
+
+
+@table("prefix", {"reads": "ec2:Describe", "reads of IAM": "iam:Get", "writes": "ec2:Modify"})
+def test_shortening_keeps_the_actions_that_are_limited_to_the_resource(prefix: str) -> None:
+    resource = make_resource("S3::BucketPolicy", "files", properties={"Bucket": "files"})
+    allowed = list_allowed(resource, [f"{prefix}X{number}" for number in range(200)])
+    assert allowed[f"{prefix}*"] == "*"
+    assert allowed["s3:PutBucketPolicy"] == "arn:aws:s3:::files"
+    assert "s3:Put*" not in allowed
+
+
+def test_limited_action_gets_no_prefix_even_if_its_arns_do_not_fit() -> None:
+    resource = make_resource("S3::BucketPolicy", "x" * 2048)
+    allowed = list_allowed(resource, [])
+    assert "s3:PutBucketPolicy" in allowed
+    assert "s3:Put*" not in allowed
+
+
+def test_writes_of_iam_are_never_shortened() -> None:
+    with pytest.raises(UpdateFailed):
+        list_allowed(make_resource("SQS::Queue", "orders"), [f"iam:PutX{number}" for number in range(200)])
+
+
+def test_shortening_prefers_a_prefix_that_covers_no_limited_action() -> None:
+    resource = make_resource("S3::BucketPolicy", "files", properties={"Bucket": "files"})
+    extra = ["s3:PutReplicationConfiguration", *(f"ec2:ModifyX{number}" for number in range(200))]
+    assert "s3:Put*" not in list_allowed(resource, extra)
+
+
+ROLE = "arn:aws:iam::111122223333:role/worker"
+
+
+@table(
+    "resource, action, arns",
+    {
+        "live role": (
+            make_resource("Lambda::Function", "f", observed={"Role": ROLE}),
+            "iam:PassRole",
+            (ROLE,),
+        ),
+        "roles of another resource": (
+            make_resource("ECS::Service", "web", properties={"Role": ROLE}),
+            "iam:PassRole",
+            ("*",),
+        ),
+        "Cloud Control": (
+            make_resource("Athena::WorkGroup", "w", provisioned_by="cc-api"),
+            "cloudformation:UpdateResource",
+            ("*",),
+        ),
+        "service API": (make_resource("SQS::Queue", "orders"), "cloudformation:UpdateResource", None),
+        "action without a target": (make_resource("IAM::Policy", "rights"), "iam:PutUserPolicy", None),
+    },
+)
+def test_indirect_actions(resource: ResourceState, action: str, arns: tuple[str, ...] | None) -> None:
+    assert build_grants(resource, SCOPE, ["iam:PassRole"]).get(action) == arns
+
+
+def test_dependent_write_is_not_granted_by_default() -> None:
+    with patch(
+        "driftwarden.gate.session_policy.list_dependent_actions",
+        return_value={"kms:DescribeKey", "kms:CreateGrant"},
+    ):
+        grants = build_grants(make_resource("SQS::Queue", "orders"), SCOPE)
+    assert "kms:DescribeKey" in grants
+    assert "kms:CreateGrant" not in grants
