@@ -10,7 +10,7 @@ from pathlib import Path
 
 from policy_sentry.querying.actions import get_action_data
 
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES, list_write_actions
 from driftwarden.resources.registry import list_types
 
 TARGET = Path(__file__).parent.parent / "functions" / "driftwarden" / "resources" / "iam_arns.json"

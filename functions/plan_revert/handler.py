@@ -18,8 +18,8 @@ from driftwarden.gate.notification_text import render_nested_advice
 from driftwarden.gate.review import build_review
 from driftwarden.gate.rules import build_plan_document, verify_resources
 from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
-from driftwarden.remediation.plan_models import PlanContent, PlanScope, RefusalKind
-from driftwarden.remediation.remaining import list_remaining_drift
+from driftwarden.remediation.apply.remaining import list_remaining_drift
+from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.secrets import LiveResolver
 from plan_revert.runs import find_next_run
 from runtime.function import logger

@@ -31,7 +31,7 @@ from driftwarden.gate.notification_text import render_cause
 from driftwarden.gate.review import build_review, get_scope
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
-from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.model.plan import PlanContent
 from request_approval.events import (
     ApprovalRequestEvent,
     PartialRunInput,

@@ -56,7 +56,7 @@ def create_resource_clients(
     if event.role_arn is None:
         return state_clients
     # Imported lazily: only assumed roles need a session policy.
-    from driftwarden.remediation.permissions import build_read_session_policy
+    from driftwarden.remediation.permissions.actions import build_read_session_policy
 
     readable = [resource for resource in records if should_read(resource.resource_type)]
     types = {resource.resource_type for resource in readable}

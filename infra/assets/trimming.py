@@ -12,7 +12,7 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.remediation.permissions import list_called_services
+from driftwarden.remediation.permissions.actions import list_called_services
 
 CORE_SERVICES: Final = frozenset(
     {

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.remediation.permissions import ASSET_READS, list_s3_sources
+from driftwarden.remediation.permissions.actions import ASSET_READS, list_s3_sources
 
 from ..config.grants import ReadGrants
 from ..config.models import WatchedStack

@@ -9,7 +9,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.remediation.permissions import list_default_types, list_update_read_actions
+from driftwarden.remediation.permissions.actions import list_default_types, list_update_read_actions
 from driftwarden.state.keys import StateKeys
 
 from ..config.grants import ReadGrants

@@ -16,7 +16,7 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.aws.data_actions import is_data_action
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_READ,
     MULTI_REGION_TYPES,
     list_batch_actions,

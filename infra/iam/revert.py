@@ -17,8 +17,12 @@ from driftwarden.core.text_files import read_text
 from driftwarden.gate.permission_check import RevertGrants, digest_physical_id
 from driftwarden.gate.resource_arns import WILDCARD, ArnScope
 from driftwarden.gate.session_policy import build_grants
-from driftwarden.remediation.permissions import MULTI_REGION_TYPES, list_removal_actions, list_write_actions
-from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
+from driftwarden.remediation.permissions.actions import (
+    MULTI_REGION_TYPES,
+    list_removal_actions,
+    list_write_actions,
+)
+from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
 from driftwarden.state.schema import read_document
 
 from ..config.state_file import read_state_file

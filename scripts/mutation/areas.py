@@ -22,19 +22,7 @@ class Area:
 
 AREAS: Final = {
     "gate": Area(("gate/*.py",), "tests/unit/gate"),
-    "safeguards": Area(
-        (
-            "remediation/deleted_resources.py",
-            "remediation/imported.py",
-            "remediation/preconditions.py",
-            "remediation/put_backs.py",
-            "remediation/safeguards.py",
-            "remediation/shared_resources.py",
-            "remediation/snapshot_values.py",
-            "remediation/target_values.py",
-        ),
-        "tests/unit/remediation",
-    ),
+    "safeguards": Area(("remediation/safeguards/*.py",), "tests/unit/remediation"),
     "redaction": Area(("secrets/*.py",), "tests/unit/secrets"),
     "sender": Area(("notifications/*.py",), "tests/unit/notifications"),
 }

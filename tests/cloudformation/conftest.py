@@ -156,7 +156,9 @@ def account(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
             raise ClientError({"Error": {"Code": "UnknownOperation"}}, operation) from missing
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
     with mock_aws():
         yield Account(FakeCloudFormation(monkeypatch), capsys)
 

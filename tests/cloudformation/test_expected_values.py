@@ -12,8 +12,8 @@ import pytest
 from driftwarden.compare.lossy_text import may_be_damaged, restore_text
 from driftwarden.core.model import DeletedResource, LiveResource, Outcome
 from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
-from driftwarden.remediation.plan_models import PlanScope
-from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.model.plan import PlanScope
+from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import scan_with_details
 from tests.cloudformation.conftest import CLIENTS, CUSTOM, SHOP, STUBS, TRUST, UNKNOWN_VALUE, Account
 

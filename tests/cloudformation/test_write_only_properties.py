@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.permissions import list_called_services, list_read_actions
+from driftwarden.remediation.permissions.actions import list_called_services, list_read_actions
 from tests.cloudformation.conftest import STUBS, Account
 
 SECRET = "quince9lantern4maple"

@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR, Clients, get_default_clients
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     MAX_SESSION_POLICY_CHARS,
     build_read_session_policy,
     list_read_actions,

@@ -10,7 +10,7 @@ from typing import Any
 
 from policy_sentry.querying.actions import get_action_data
 
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     list_default_types,
     list_handler_read_actions,
     list_read_actions,

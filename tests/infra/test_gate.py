@@ -13,8 +13,12 @@ import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_removal_actions, list_write_actions
-from driftwarden.remediation.write_permissions import is_read_action
+from driftwarden.remediation.permissions.actions import (
+    CLOUD_CONTROL_WRITES,
+    list_removal_actions,
+    list_write_actions,
+)
+from driftwarden.remediation.permissions.write_permissions import is_read_action
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
 from infra.approval.definitions import (
     WorkflowTargets,

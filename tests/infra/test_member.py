@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import infra
-from driftwarden.remediation.write_permissions import list_revert_role_actions
+from driftwarden.remediation.permissions.write_permissions import list_revert_role_actions
 from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
 from infra.stacks.quotas import (
     MAX_INLINE_POLICY_CHARS,

@@ -16,7 +16,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.remediation import revert
+from driftwarden.remediation.apply import revert
 from driftwarden.scan.read import scheduler
 
 _TIMEOUT_SECONDS: Final = 60.0

@@ -13,7 +13,7 @@ from botocore.client import BaseClient
 from botocore.session import get_session
 from moto import mock_aws
 
-import driftwarden.remediation.revert
+import driftwarden.remediation.apply.revert
 from driftwarden.aws.clients import Clients
 from driftwarden.secrets.encodings import generate_variants
 from runtime import function as runtime
@@ -64,7 +64,7 @@ def harness(
     monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
     monkeypatch.setattr("driftwarden.secrets.redact.generate_variants", CACHED_VARIANTS)
     monkeypatch.setattr(
-        driftwarden.remediation.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
+        driftwarden.remediation.apply.revert, "_make_interruptible_sleep", lambda stop: lambda seconds: None
     )
     monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", ())
     with mock_aws():

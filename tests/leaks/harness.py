@@ -21,7 +21,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.cli.main import main
-from driftwarden.remediation.items import ItemBuilder
+from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
 from tests.support.handlers import DeployedHandlers

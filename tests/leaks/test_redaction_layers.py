@@ -107,8 +107,8 @@ RESOLVED = f"not {WHOLE}, {SECURE} or {MEMBER}"
 REPORT_SITE = "reports/builder.py:build_scan_report"
 PLAN_SITES = (
     FINDING_SITE,
-    "remediation/planner.py:plan_resource",
-    "remediation/planner.py:_ResourcePlanner._redact",
+    "remediation/plan/planner.py:plan_resource",
+    "remediation/plan/planner.py:_ResourcePlanner._redact",
 )
 PRINT_SITE = "cli/console.py:ConsoleOutput._print"
 INPUT_SITE = "runtime/gate.py:_redact_text"
@@ -138,7 +138,7 @@ CHANNELS = {
     "cli-accept": OutputChannel(invoke_drift("--accept", "--yes"), (PRINT_SITE, *PLAN_SITES)),
     "cli-revert": OutputChannel(
         invoke_drift("--revert", "--yes"),
-        (PRINT_SITE, "remediation/revert_worker.py:RevertWorker._redact", *PLAN_SITES),
+        (PRINT_SITE, "remediation/apply/worker.py:RevertWorker._redact", *PLAN_SITES),
     ),
     "cli-error": OutputChannel(
         invoke_drift(), (PRINT_SITE,), prepare=fail_operation("GetObject", UNRESOLVED)
@@ -190,10 +190,10 @@ CHANNELS = {
     "stored-results": OutputChannel(
         invoke_gate("s3 results/", until="execute"),
         (
-            "remediation/revert_worker.py:RevertWorker._redact",
+            "remediation/apply/worker.py:RevertWorker._redact",
             "gate/executor.py:PlanExecutor._build_result",
         ),
-        ("remediation/dry_run.py:redact_update_text",),
+        ("remediation/write/dry_run.py:redact_update_text",),
         fail_operation("UpdateResource", RESOLVED),
     ),
     "stored-outcome": OutputChannel(invoke_gate("s3 outcomes/"), OUTCOME_SITES, ()),

@@ -16,8 +16,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.resource_arns import ArnScope
 from driftwarden.gate.session_policy import build_removal_policy, build_session_policy
-from driftwarden.remediation.child_removal import ChildRemover
-from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.plan.child_removal import ChildRemover
+from driftwarden.remediation.write.update import UpdateContext
 from tests.infra.simulator import ALLOWED, WRONG_RESOURCE_TYPE, Request, simulate
 from tests.lifecycle.request_targets import list_target_arns
 

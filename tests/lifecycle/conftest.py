@@ -18,11 +18,11 @@ from driftwarden.core.model import LiveResource, ResourceState, StackRef, StackS
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.gate.scope import build_selector
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
-from driftwarden.remediation.plan_models import PlanContent, PlanItem, RevertStatus
-from driftwarden.remediation.planner import plan_stack
-from driftwarden.remediation.revert import Reverter
-from driftwarden.remediation.revert_jobs import RevertResult
-from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.remediation.apply.revert import Reverter
+from driftwarden.remediation.model.jobs import RevertResult
+from driftwarden.remediation.model.plan import PlanContent, PlanItem, RevertStatus
+from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter

@@ -15,10 +15,10 @@ from botocore.validate import ParamValidator
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, LiveResource, ResourceState
-from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.update import RevertTimeouts, UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.scan.read.api import create_read_context, run_read

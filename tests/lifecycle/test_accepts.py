@@ -12,7 +12,7 @@ import pytest
 from driftwarden.core.errors import StateConflict
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.remediation.accept import AcceptPlan, accept
-from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state import LockOperation
 from tests.lifecycle.conftest import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox

@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.scan.attribution.effects import rate_write
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state import StateStore

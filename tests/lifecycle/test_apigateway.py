@@ -9,9 +9,9 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import find_blockers
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.safeguards.preconditions import find_blockers
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations

@@ -10,8 +10,8 @@ import pytest
 
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.gate.scope import limit_plan
-from driftwarden.remediation.plan_models import PlanContent, PlanItem, PlanScope
-from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.remediation.model.plan import PlanContent, PlanItem, PlanScope
+from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.text import render_revert_plan
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import BUCKET, REGION, Sandbox

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.model.plan import RevertStatus
 from tests.lifecycle.additions import (
     CASES,
     deploy_other_stack,

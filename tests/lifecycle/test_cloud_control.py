@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateNotSupported
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema

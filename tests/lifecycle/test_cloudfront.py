@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.resources.registry import find_service_reader
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state, stub_update

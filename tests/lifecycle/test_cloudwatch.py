@@ -9,8 +9,8 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.plan_models import RevertStatus
-from driftwarden.remediation.writes import get_written_properties
+from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.stack import ScanSettings
 from scripts.registry.service_models import get_operation_model

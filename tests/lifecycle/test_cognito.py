@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from moto.backends import get_backend
 
-from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.writes import get_written_properties
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan.stack import ScanSettings
 from scripts.registry.service_models import get_operation_model

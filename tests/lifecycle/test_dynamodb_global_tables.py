@@ -7,8 +7,8 @@ from unittest import mock
 
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations

@@ -10,7 +10,7 @@ import boto3
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
 from tests.lifecycle.iam_documents import TRUST, build_document

@@ -10,8 +10,8 @@ import boto3
 import pytest
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import REGION, Sandbox
 from tests.lifecycle.iam_documents import TRUST, build_document

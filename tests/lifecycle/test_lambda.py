@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle import gaps
 from tests.lifecycle.conftest import REGION, Sandbox

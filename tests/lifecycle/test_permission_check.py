@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.permission_check import RevertGrants, check_access
-from driftwarden.remediation.plan_models import PlanContent, RevertStatus
-from driftwarden.remediation.planner import plan_stack
+from driftwarden.remediation.model.plan import PlanContent, RevertStatus
+from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 

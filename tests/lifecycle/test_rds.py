@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.services.rds.instance import DB_INSTANCE
 from driftwarden.resources.spec.warnings import RevertWarning

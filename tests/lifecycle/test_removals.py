@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.model.plan import RevertStatus
 from tests.lifecycle.conftest import REGION, Sandbox
 from tests.lifecycle.iam_documents import TRUST, build_document
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.additions import deploy_other_stack, fill_emulator_gaps

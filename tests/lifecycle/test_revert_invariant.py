@@ -19,10 +19,11 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import desired, revert_worker
-from driftwarden.remediation.dry_run import DryRun, DryRunner
-from driftwarden.remediation.plan_models import PlanContent, PlanItem
-from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.model.plan import PlanContent, PlanItem
+from driftwarden.remediation.write import desired
+from driftwarden.remediation.write.dry_run import DryRun, DryRunner
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.scan import jobs, resource

@@ -8,9 +8,10 @@ import pytest
 
 from driftwarden.core.errors import LockHeld
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import removal, revert_worker
+from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.plan import removal
 from driftwarden.remediation.text import render_revert_plan
-from driftwarden.remediation.verification import WriteVerifier
 from driftwarden.scan.stack import ScanSettings, scan_single_resource
 from driftwarden.secrets import Redactor
 from driftwarden.state import StackLock

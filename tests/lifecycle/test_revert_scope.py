@@ -10,11 +10,12 @@ import pytest
 
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import desired, revert_worker
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.remediation.text import render_result
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write import desired
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle import gaps
 from tests.lifecycle.conftest import REF, Sandbox

@@ -14,8 +14,8 @@ from botocore.exceptions import ClientError, ConnectionClosedError
 
 from driftwarden.core.errors import LockHeld, StateUnreadable
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import revert_worker
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
 from driftwarden.state import LockOperation
 from tests.lifecycle.conftest import BUCKET, KEY, REF, REGION, Sandbox
 

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write.writes import apply_update
 from tests.lifecycle.conftest import ACCOUNT, Sandbox
 from tests.lifecycle.requests import capture_writes, make_client_error, make_resource_state, stub_update
 

@@ -7,7 +7,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.model.plan import RefusalKind
 from tests.lifecycle.buckets import (
     ACCOUNT,
     BUCKET,

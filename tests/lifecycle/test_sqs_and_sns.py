@@ -8,7 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
 from tests.lifecycle.conftest import REGION, Sandbox
 
 TEMPLATE = {

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.plan_models import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state

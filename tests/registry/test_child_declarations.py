@@ -11,7 +11,11 @@ from typing import Any
 import pytest
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.remediation.permissions import list_called_services, list_read_actions, list_removal_actions
+from driftwarden.remediation.permissions.actions import (
+    list_called_services,
+    list_read_actions,
+    list_removal_actions,
+)
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import ParentType

@@ -8,7 +8,10 @@ from collections.abc import Iterator
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.write_permissions import list_dependent_actions, list_handler_update_actions
+from driftwarden.remediation.permissions.write_permissions import (
+    list_dependent_actions,
+    list_handler_update_actions,
+)
 from driftwarden.resources import services
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_types, select_writer

@@ -9,8 +9,8 @@ import pytest
 from botocore.model import Shape, StructureShape
 
 from driftwarden.compare.rules import get_type_rules
-from driftwarden.remediation.update import list_write_operations
-from driftwarden.remediation.writes import (
+from driftwarden.remediation.write.update import list_write_operations
+from driftwarden.remediation.write.writes import (
     get_removed_paths,
     get_tag_fields,
     get_written_properties,

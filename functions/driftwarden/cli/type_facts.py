@@ -7,13 +7,13 @@ from typing import Final
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.names import suggest_names
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     list_batch_actions,
     list_read_actions,
     list_removal_actions,
     list_write_actions,
 )
-from driftwarden.remediation.update import list_write_operations
+from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration
 from driftwarden.resources.schema import get_schema, get_schema_date, list_known_types
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, is_skipped

@@ -14,7 +14,7 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.write.update import UpdateContext
 
 ADMIN_ROLE_NAMES: Final = (
     "OrganizationAccountAccessRole",

@@ -26,8 +26,8 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import build_already_decided_error, validate_plan
-from driftwarden.remediation.digest import compute_digest
-from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.model.digest import compute_digest
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.s3 import ReportBucket
 

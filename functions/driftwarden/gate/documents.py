@@ -14,8 +14,8 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
-from driftwarden.remediation.plan_models import PlanContent, PlannedChange, RevertStatus
-from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.plan import PlanContent, PlannedChange, RevertStatus
 
 SCHEMA_VERSION: Final = 1
 PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"

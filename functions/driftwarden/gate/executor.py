@@ -17,9 +17,11 @@ from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry, describe_plan_change, is_unchanged
 from driftwarden.gate.scope import build_selector, limit_plan, limit_scan
 from driftwarden.gate.stack_settings import RevertibleStack
-from driftwarden.remediation.evidence import check_reverted, list_stale_items
-from driftwarden.remediation.order import add_revert_dependencies, sort_by_dependency
-from driftwarden.remediation.plan_models import (
+from driftwarden.remediation.apply.evidence import check_reverted, list_stale_items
+from driftwarden.remediation.apply.order import add_revert_dependencies, sort_by_dependency
+from driftwarden.remediation.apply.revert import DEFAULT_CONCURRENCY, Reverter
+from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult, build_jobs
+from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedChange,
     PlannedResource,
@@ -28,9 +30,7 @@ from driftwarden.remediation.plan_models import (
     RefusedResource,
     RevertStatus,
 )
-from driftwarden.remediation.put_backs import PutBackTracker
-from driftwarden.remediation.revert import DEFAULT_CONCURRENCY, Reverter
-from driftwarden.remediation.revert_jobs import STATE_CHANGED_REASON, RevertJob, RevertResult, build_jobs
+from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.scan.stack import StackScanDetails
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from driftwarden.findings.history import FindingHistory
-from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.model.plan import PlanContent
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.errors import ServiceUnavailableError
 from driftwarden.core.json_model import JsonModel
 from driftwarden.gate.rules import PlanEntry
-from driftwarden.remediation.plan_models import PlanContent, PlannedResource
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 
 _KEY_BYTES: Final = 32
 

@@ -10,7 +10,8 @@ from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
 from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceResult
-from driftwarden.remediation.plan_models import (
+from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.plan import (
     PlanContent,
     PlanItem,
     PlannedRemoval,
@@ -18,9 +19,8 @@ from driftwarden.remediation.plan_models import (
     RefusedResource,
     RemovableResource,
 )
-from driftwarden.remediation.remaining import RemainingDrift
-from driftwarden.remediation.risks import list_plan_warnings
-from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600

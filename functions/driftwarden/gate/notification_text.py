@@ -13,7 +13,7 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.gate.documents import RunOutcome
 from driftwarden.gate.notification_fields import build_nested_input
-from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.reports.display import format_id
 
 _NESTED_ADVICE: Final = (

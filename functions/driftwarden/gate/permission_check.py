@@ -15,10 +15,14 @@ from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.installation import Installation, get_installation
 from driftwarden.gate.admin_roles import find_admin_role
 from driftwarden.gate.pass_role import list_service_principals
-from driftwarden.remediation.permissions import list_default_types
-from driftwarden.remediation.required_access import Access, list_possible_access, list_required_access
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.write_permissions import PASS_ROLE, list_revert_role_actions
+from driftwarden.remediation.permissions.actions import list_default_types
+from driftwarden.remediation.permissions.required_access import (
+    Access,
+    list_possible_access,
+    list_required_access,
+)
+from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
+from driftwarden.remediation.write.update import UpdateContext
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -14,7 +14,7 @@ from driftwarden.gate.documents import SHORT_ID_LENGTH, RunOutcome
 from driftwarden.gate.notification_fields import build_plan_entries
 from driftwarden.gate.notification_text import format_scope, render_nested_advice, render_plan
 from driftwarden.gate.scope import describe_scope
-from driftwarden.remediation.plan_models import PlannedChange, RevertStatus
+from driftwarden.remediation.model.plan import PlannedChange, RevertStatus
 from driftwarden.reports.display import format_id
 
 

@@ -12,7 +12,7 @@ from typing import Final
 
 import driftwarden.resources
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     MULTI_REGION_TYPES,
     list_write_actions,
 )

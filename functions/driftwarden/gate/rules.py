@@ -30,7 +30,7 @@ from driftwarden.gate.documents import (
     VerificationStatus,
     VerifiedResource,
 )
-from driftwarden.remediation.plan_models import (
+from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
     RefusalKind,

@@ -13,7 +13,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.plan_models import (
+from driftwarden.remediation.model.plan import (
     PlanContent,
     PlanItem,
     PlannedChange,

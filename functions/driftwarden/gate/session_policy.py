@@ -15,12 +15,12 @@ from typing import Any, TypeAlias
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.resource_arns import WILDCARD, ArnScope, resolve_arns
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_WRITES,
     MAX_SESSION_POLICY_CHARS,
     list_write_actions,
 )
-from driftwarden.remediation.write_permissions import (
+from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
     find_passed_roles,
     is_read_action,

@@ -15,11 +15,11 @@ from driftwarden.fleet.reverts import is_role_missing
 from driftwarden.gate.permission_check import RevertGrants, check_access
 from driftwarden.gate.resource_arns import ArnScope
 from driftwarden.gate.session_policy import build_removal_policy, build_session_policy
-from driftwarden.remediation.dry_run import AccessCheck
-from driftwarden.remediation.plan_models import PlanContent
-from driftwarden.remediation.planner import plan_stack
-from driftwarden.remediation.revert import Reverter
-from driftwarden.remediation.update import RevertTimeouts
+from driftwarden.remediation.apply.revert import Reverter
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.remediation.write.dry_run import AccessCheck
+from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.sources import open_source

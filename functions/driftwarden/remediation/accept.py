@@ -28,8 +28,8 @@ from driftwarden.core.model import (
     StackState,
 )
 from driftwarden.core.property_paths import get_value
-from driftwarden.remediation.revert import format_unreadable_state
-from driftwarden.remediation.scope import is_requested
+from driftwarden.remediation.apply.revert import format_unreadable_state
+from driftwarden.remediation.write.scope import is_requested
 from driftwarden.scan.policy_copies import has_unequal_copies
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource

@@ -15,7 +15,9 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.accept import AcceptPlan
-from driftwarden.remediation.plan_models import (
+from driftwarden.remediation.apply.remaining import list_remaining_drift
+from driftwarden.remediation.model.jobs import RevertResult
+from driftwarden.remediation.model.plan import (
     PlanContent,
     PlanItem,
     PlannedChange,
@@ -26,9 +28,7 @@ from driftwarden.remediation.plan_models import (
     RevertStatus,
     sort_by_severity,
 )
-from driftwarden.remediation.remaining import list_remaining_drift
-from driftwarden.remediation.revert_jobs import RevertResult
-from driftwarden.remediation.risks import list_plan_warnings
+from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.reports.display import summarize_gaps
 from driftwarden.reports.next_steps import format_deletion_advice
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import iter_leaves
-from driftwarden.remediation import planner
+from driftwarden.remediation.plan import planner
 from tests.handlers.alerts.test_ended_acceptances import EDITS, drift
 from tests.handlers.alerts.watched_stack import (
     HISTORY,

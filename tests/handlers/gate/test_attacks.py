@@ -131,7 +131,7 @@ class TestDirectExecutorInvocation:
 
     def test_matching_digest_without_approver_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
         """Simulates a stolen task token."""
-        from driftwarden.remediation.digest import compute_digest
+        from driftwarden.remediation.model.digest import compute_digest
 
         forged = make_decision(plan, by="d-9")
         gate.states.start(f"{DECIDE}:d-9", {"planId": "0" * 64, "decision": "approve", "reason": "another"})

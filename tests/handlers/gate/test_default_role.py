@@ -124,7 +124,9 @@ def cloud(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setenv("WRITER_ROLE_ARN", f"arn:aws:iam::{ACCOUNT}:role/writer")
     monkeypatch.setenv("CONTROL_BUCKET", "control")
     monkeypatch.setenv("HAS_GATE", "true")
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
     gate.harness.s3.create_bucket(Bucket="control")
     original = BaseClient._make_api_call
 

@@ -109,7 +109,9 @@ class Stack:
 
 @pytest.fixture
 def stack(gate: Any, monkeypatch: pytest.MonkeyPatch, capsys: Any, request: pytest.FixtureRequest) -> Stack:
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
     return Stack(gate, monkeypatch, getattr(request, "param", "gate cloudformation"), capsys.readouterr)
 
 

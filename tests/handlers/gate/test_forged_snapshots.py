@@ -8,7 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.scan.snapshots.document import StackSnapshot
 from tests.handlers.gate.conftest import get_tags, open_request
 from tests.handlers.gate.test_captured_edits import capture

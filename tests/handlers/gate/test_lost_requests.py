@@ -12,7 +12,7 @@ import pytest
 from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.remediation import order
+from driftwarden.remediation.apply import order
 from driftwarden.scan.read import scheduler
 from tests.faults.outcomes import load_documented_outcomes
 
@@ -77,7 +77,7 @@ class LossyConnection:
 def connection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     # Skip retry delays.
     monkeypatch.setattr(
-        "driftwarden.remediation.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
     )
     # Sequential requests have reproducible numbers.
     monkeypatch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)

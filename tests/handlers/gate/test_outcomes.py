@@ -14,8 +14,8 @@ from driftwarden.gate import review
 from driftwarden.gate.client import PlanRecord
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.record_text import render_plan_record
-from driftwarden.remediation import revert_worker
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.state.keys import StateKeys
 from tests.handlers.gate.conftest import get_id
 
@@ -86,7 +86,9 @@ def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) 
         )
 
     monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effect)
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
     _, outcome = run_revert(gate)
     assert "outside the plan: DelaySeconds" in outcome["results"][0]["reason"]
 
@@ -134,7 +136,9 @@ def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
 def test_plan_record_gives_the_reason_for_a_partial_revert(
     gate: Any, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str
 ) -> None:
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
     if is_write_wrong:
         monkeypatch.setattr(revert_worker, "apply_update", lambda _: gate.drift("Orders", seconds=7))
     gate.drift("Orders")

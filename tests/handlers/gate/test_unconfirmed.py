@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation import confirmation, revert_worker
+from driftwarden.remediation.apply import confirmation
+from driftwarden.remediation.apply import worker as revert_worker
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.handlers.gate.conftest import approve_and_execute
@@ -28,7 +29,9 @@ def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPa
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
     monkeypatch.setattr(revert_worker, "apply_update", lambda update: update.requests.append(None))
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
 
     def run() -> list[dict[str, Any]]:
         gate.harness.alerts()
@@ -108,7 +111,7 @@ def test_request_and_outcome_give_the_follow_up_once(gate: Any, monkeypatch: pyt
     follow_up = FollowUp("restart the consumers", lambda *_: [("restart",)])
     queue: Any = get_declaration("AWS::SQS::Queue")
     monkeypatch.setattr(
-        "driftwarden.remediation.items.get_declaration", lambda _: replace(queue, follow_up=follow_up)
+        "driftwarden.remediation.plan.items.get_declaration", lambda _: replace(queue, follow_up=follow_up)
     )
     gate.drift()
     assert approve_and_execute(gate)["ending"] == "reverted"

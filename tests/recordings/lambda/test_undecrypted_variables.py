@@ -19,7 +19,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.remediation.planner import ResolvedStep, plan_resource
+from driftwarden.remediation.plan.planner import ResolvedStep, plan_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource import ResourceScanner, ResourceScanResult

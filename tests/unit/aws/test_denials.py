@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.permissions import list_read_actions
+from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.types import Call
 from driftwarden.scan.read.context import _wrap_client_error

@@ -442,10 +442,12 @@ def test_slow_revert_exits_zero_and_a_later_scan_reports_on_it(
 ) -> None:
     create_drifted_stack()
     monkeypatch.setattr(
-        "driftwarden.remediation.revert_worker.apply_update", lambda update: update.requests.append(None)
+        "driftwarden.remediation.apply.worker.apply_update", lambda update: update.requests.append(None)
     )
-    monkeypatch.setattr("driftwarden.remediation.revert._make_interruptible_sleep", lambda _: lambda _: None)
-    monkeypatch.setattr("driftwarden.remediation.confirmation._PROPAGATION_TIME", timedelta())
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
+    monkeypatch.setattr("driftwarden.remediation.apply.confirmation._PROPAGATION_TIME", timedelta())
     result = run("drift", "Shop", "--revert", "--only", "Queue:VisibilityTimeout", "--yes")
     assert (result.status, "Still drifted" in result.out) == (0, False)
     assert "applied, not yet confirmed" in result.out
@@ -455,6 +457,6 @@ def test_slow_revert_exits_zero_and_a_later_scan_reports_on_it(
 
 def test_revert_that_sends_no_request_is_not_applied(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     create_drifted_stack()
-    monkeypatch.setattr("driftwarden.remediation.writes._run_writes", lambda _: None)
+    monkeypatch.setattr("driftwarden.remediation.write.writes._run_writes", lambda _: None)
     result = run("drift", "Shop", "--revert", "--yes")
     assert (result.status, "no request can make this change" in result.out) == (2, True)

@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.remediation.desired import build_desired
+from driftwarden.remediation.write.desired import build_desired
 from driftwarden.scan.expected import ExpectedStateBuilder
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 

@@ -16,8 +16,8 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.notification import NotificationLinks
 from driftwarden.gate.rules import build_plan_document
-from driftwarden.remediation.plan_models import PlanContent
-from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.storage.location import ReportLocation
 from tests.unit.gate.conftest import EXECUTION, NOW, make_resource
 

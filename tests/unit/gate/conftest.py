@@ -20,7 +20,7 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.notification import NotificationLinks
 from driftwarden.gate.rules import DecisionRequest, build_decision, build_plan_document
-from driftwarden.remediation.plan_models import PlanContent, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
 
 NOW = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)

@@ -17,8 +17,8 @@ from driftwarden.gate.documents import ResourceResult
 from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
-from driftwarden.remediation.plan_models import PlanContent, PlannedResource, PlanScope, RevertStatus
-from driftwarden.remediation.revert_jobs import build_jobs
+from driftwarden.remediation.model.jobs import build_jobs
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope, RevertStatus
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from driftwarden.secrets.redact import Redactor

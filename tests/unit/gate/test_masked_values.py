@@ -5,7 +5,7 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 from driftwarden.gate.masked_values import digest_masked_values, load_masked_value_check
-from driftwarden.remediation.plan_models import PlanContent
+from driftwarden.remediation.model.plan import PlanContent
 from tests.support.tables import table
 from tests.unit.gate.builders import make_plan, make_removal, make_step
 

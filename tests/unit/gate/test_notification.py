@@ -17,7 +17,7 @@ from driftwarden.gate.notification import (
 )
 from driftwarden.gate.notification_size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
-from driftwarden.remediation.plan_models import RevertStatus
+from driftwarden.remediation.model.plan import RevertStatus
 from tests.unit.gate.conftest import EXECUTION, NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]

@@ -15,7 +15,7 @@ from driftwarden.gate.notification import (
 )
 from driftwarden.gate.notification_text import render_cause, render_outcome_text
 from driftwarden.notifications.alert.message import Alert
-from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from tests.support.tables import table
 from tests.unit.gate.builders import (
     LINKS,

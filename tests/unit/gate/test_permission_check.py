@@ -9,7 +9,7 @@ from unittest.mock import Mock, patch
 
 from driftwarden.gate.pass_role import list_service_principals
 from driftwarden.gate.permission_check import RevertGrants, check_access, digest_physical_id
-from driftwarden.remediation.required_access import Access
+from driftwarden.remediation.permissions.required_access import Access
 from tests.support.scanners import make_record
 from tests.support.tables import table
 

@@ -35,7 +35,7 @@ from driftwarden.gate.rules import (
     validate_plan,
     verify_resources,
 )
-from driftwarden.remediation.plan_models import PlanContent, PlannedResource, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RevertStatus
 from tests.support.tables import table
 from tests.unit.gate.builders import (
     make_decision,

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.gate.scope import build_selector, limit_plan, limit_scan, resolve_findings
-from driftwarden.remediation.plan_models import PlanScope
+from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table

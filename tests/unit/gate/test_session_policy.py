@@ -13,8 +13,8 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.gate.resource_arns import ArnScope
 from driftwarden.gate.session_policy import build_grants, build_session_policy
-from driftwarden.remediation.permissions import MAX_SESSION_POLICY_CHARS, list_write_actions
-from driftwarden.remediation.write_permissions import is_read_action, uses_cloud_control
+from driftwarden.remediation.permissions.actions import MAX_SESSION_POLICY_CHARS, list_write_actions
+from driftwarden.remediation.permissions.write_permissions import is_read_action, uses_cloud_control
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import list_types
 from tests.support.tables import table

@@ -27,8 +27,8 @@ from driftwarden.gate.rules import (
     reconcile_results,
     verify_resources,
 )
-from driftwarden.remediation.plan_models import PlannedResource, RevertStatus
-from driftwarden.remediation.remaining import RemainingDrift
+from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.plan import PlannedResource, RevertStatus
 from tests.unit.gate.conftest import EXECUTION, NOW, make_resource
 
 Make = Callable[..., Any]

@@ -12,11 +12,11 @@ from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.dry_run import DryRun, DryRunner
-from driftwarden.remediation.update import RevertTimeouts, UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import DryRun, DryRunner
+from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadAccess, ReadContext

@@ -12,10 +12,10 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.dry_run import Blocker
-from driftwarden.remediation.plan_models import RefusalKind
-from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.types import Prop
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.writes import CustomWrite
@@ -156,7 +156,7 @@ def test_write_that_may_reset_an_unreadable_value_is_refused(
     monkeypatch: pytest.MonkeyPatch, kind: str, name: str, unreadable: tuple[str, ...], is_refused: bool
 ) -> None:
     gaps = [Gap(path=unreadable, reason=UNSUPPORTED_REASON), Gap(path=(name,), reason="it is write-only")]
-    monkeypatch.setattr("driftwarden.remediation.preconditions.find_gaps", lambda *_: gaps)
+    monkeypatch.setattr("driftwarden.remediation.safeguards.preconditions.find_gaps", lambda *_: gaps)
     _, reason = list_blockers(kind, {name: "edited"}, {name: "declared"}).get(name, (None, ""))
     assert reason.startswith(f"the update would also replace {'.'.join(unreadable)},") is is_refused
     assert is_refused or "would also replace" not in reason
@@ -167,7 +167,9 @@ def test_rule_that_the_live_value_already_meets_refuses_but_does_not_warn(
 ) -> None:
     rule = RevertWarning("it is short", lambda desired, _: desired < 60)
     declared = {"DelaySeconds": Prop(warn=rule, refuse=rule)}
-    monkeypatch.setattr("driftwarden.remediation.preconditions.get_declared_properties", lambda _: declared)
+    monkeypatch.setattr(
+        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", lambda _: declared
+    )
     live, reverted = {"DelaySeconds": 20}, {"DelaySeconds": 10}
     assert list_warnings(make_record("SQS::Queue", {}), build_desired(live, reverted), live) == ()
     assert list_blockers("SQS::Queue", live, reverted).keys() == {"DelaySeconds"}
@@ -199,7 +201,9 @@ def test_malformed_capacity_is_not_taken_for_a_scaled_one() -> None:
 
 
 def test_type_without_writes_is_refused() -> None:
-    with patch("driftwarden.remediation.preconditions.select_reader", return_value=Mock(writes=())):
+    with patch(
+        "driftwarden.remediation.safeguards.preconditions.select_reader", return_value=Mock(writes=())
+    ):
         _, reason = list_blockers("SQS::Queue", {}, {"DelaySeconds": 1})["DelaySeconds"]
     assert "no write for this resource type" in reason
 
@@ -211,8 +215,14 @@ def test_refusal_extends_to_the_properties_of_a_custom_write(
     write = CustomWrite(Mock(), ("SetQueueAttributes",), writes_all_properties=writes_all_properties)
     reverted = {"QueueName": "declared", "DelaySeconds": 1}
     with (
-        patch("driftwarden.remediation.preconditions.select_reader", return_value=Mock(writes=(write,))),
-        patch("driftwarden.remediation.preconditions.get_written_properties", return_value=list(reverted)),
+        patch(
+            "driftwarden.remediation.safeguards.preconditions.select_reader",
+            return_value=Mock(writes=(write,)),
+        ),
+        patch(
+            "driftwarden.remediation.safeguards.preconditions.get_written_properties",
+            return_value=list(reverted),
+        ),
     ):
         assert ("DelaySeconds" in list_blockers("SQS::Queue", {}, reverted)) is is_refused
 
@@ -221,7 +231,9 @@ def test_refusal_extends_to_the_properties_of_a_custom_write(
 def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: bool) -> None:
     declared = {"DelaySeconds": Prop(warn="it is slow", unset=0)}
     desired = DesiredProperties(values={}, drifted=frozenset(declared))
-    with patch("driftwarden.remediation.preconditions.get_declared_properties", return_value=declared):
+    with patch(
+        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", return_value=declared
+    ):
         assert (
             bool(list_warnings(make_record("SQS::Queue", {}), desired, {"DelaySeconds": live})) is is_warned
         )
@@ -230,6 +242,8 @@ def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: 
 @pytest.mark.parametrize("loses_data", [True, False])
 def test_only_a_marked_warning_is_a_data_loss(loses_data: bool) -> None:
     declared = {"DelaySeconds": Prop(warn=RevertWarning("it is short", loses_data=loses_data))}
-    with patch("driftwarden.remediation.preconditions.get_declared_properties", return_value=declared):
+    with patch(
+        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", return_value=declared
+    ):
         losses = list_data_losses(make_record("SQS::Queue", {}), build_desired({}, {"DelaySeconds": 1}), {})
     assert bool(losses) is loses_data

@@ -9,10 +9,10 @@ import pytest
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown
-from driftwarden.remediation.cloud_control.patch import Patch, build_patch
-from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import RefusalKind
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.cloud_control.patch import Patch, build_patch
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.types import ResourceType

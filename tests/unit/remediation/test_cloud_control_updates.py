@@ -10,8 +10,8 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation import writes
-from driftwarden.remediation.update import UpdateContext
+from driftwarden.remediation.write import writes
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter

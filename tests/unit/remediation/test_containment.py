@@ -12,11 +12,11 @@ from driftwarden.core.model import Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.gate.scope import limit_plan
-from driftwarden.remediation.plan_models import PlanContent, PlanScope, RefusalKind
-from driftwarden.remediation.planner import plan_resource, plan_stack
+from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
+from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.text import render_revert_plan
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.reports.next_steps import StackCommands
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from tests.support.scanners import REF, make_record, make_scanner, rescan_offline

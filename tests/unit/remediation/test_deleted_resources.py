@@ -16,11 +16,11 @@ from driftwarden.core.model import (
     ReadResult,
     UnsupportedResource,
 )
-from driftwarden.remediation.deleted_resources import DeletionChecker
+from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from tests.support.scanners import make_record, make_scanner
 from tests.support.tables import table
 
-READ = "driftwarden.remediation.deleted_resources.read_resource"
+READ = "driftwarden.remediation.safeguards.deleted_resources.read_resource"
 QUEUE = make_record("SQS::Queue", {}, logical_id="Dead", physical_id="dead")
 NOT_FOUND = UnsupportedResource("its id may have another form")
 

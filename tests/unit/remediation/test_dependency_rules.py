@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.remediation import dependents
-from driftwarden.remediation.dependents import CompleteUpdate
-from driftwarden.remediation.desired import DesiredProperties
+from driftwarden.remediation.write import dependents
+from driftwarden.remediation.write.dependents import CompleteUpdate
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.spec.dependencies import Dependency, follows
 from tests.unit.remediation.test_dependents import plan_alarm
 

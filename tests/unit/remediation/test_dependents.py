@@ -9,10 +9,10 @@ import pytest
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.notification_fields import build_plan_entries
-from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import PlanContent, PlannedResource
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 from driftwarden.remediation.text import list_item_notes
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.services.cloudfront.dependencies import LEGACY_CERTIFICATE_FIELDS
 from driftwarden.resources.spec.types import ResourceType

@@ -18,7 +18,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.remediation.desired import DesiredProperties, build_desired
+from driftwarden.remediation.write.desired import DesiredProperties, build_desired
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
 

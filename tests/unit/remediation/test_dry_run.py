@@ -12,12 +12,12 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.permission_check import RevertGrants, check_access
-from driftwarden.remediation.cloud_control.patch import Patch
-from driftwarden.remediation.dependents import add_dependents
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.planner import ResourcePlan, plan_resource
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.verification import WriteVerifier
+from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
+from driftwarden.remediation.write.cloud_control.patch import Patch
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.stack import ScanSettings
 from tests.support.scanners import make_record, make_scanner, rescan_offline
@@ -67,7 +67,7 @@ def test_refused_property_leaves_the_others_in_the_plan() -> None:
 
 def test_dependent_that_cloud_control_cannot_send_blocks_its_cause(monkeypatch: pytest.MonkeyPatch) -> None:
     refused = Patch(refused={"DatapointsToAlarm": "it cannot be sent"})
-    monkeypatch.setattr("driftwarden.remediation.update.build_patch", lambda *_, **__: refused)
+    monkeypatch.setattr("driftwarden.remediation.write.update.build_patch", lambda *_, **__: refused)
     record = make_record("CloudWatch::Alarm", {"EvaluationPeriods": 2}, provisioned_by="cc-api")
     step, (refusal,) = plan(record, {"EvaluationPeriods": 5, "DatapointsToAlarm": 3})
     assert (step, refusal.reason) == (None, "it cannot be sent")

@@ -17,7 +17,7 @@ from driftwarden.core.model import (
     ReadResult,
     ResourceState,
 )
-from driftwarden.remediation.imported import find_import_refusal
+from driftwarden.remediation.safeguards.imported import find_import_refusal
 from tests.support.scanners import make_record, make_scanner
 from tests.support.tables import table
 
@@ -108,7 +108,7 @@ def test_value_from_another_imported_resource(
         may_be_imported=True,
     )
     rule = make_record("EC2::SecurityGroupIngress", {}, dependencies=("Vpc",))
-    with patch("driftwarden.remediation.imported.read_resource", return_value=read):
+    with patch("driftwarden.remediation.safeguards.imported.read_resource", return_value=read):
         refusal = find_refusal(
             rule, Difference(path=("CidrIp",), expected=CIDR), [], [replace(vpc, **fields)]
         )

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.order import find_dependencies, run_in_dependency_order, sort_by_dependency
+from driftwarden.remediation.apply.order import find_dependencies, run_in_dependency_order, sort_by_dependency
 
 NAMES = "abcdefgh"
 

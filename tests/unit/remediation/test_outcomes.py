@@ -11,10 +11,10 @@ import pytest
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation import update as update_module
-from driftwarden.remediation.items import _MaskedLookup
-from driftwarden.remediation.verification import WriteVerifier
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.plan.items import _MaskedLookup
+from driftwarden.remediation.write import update as update_module
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.services.rds.reboots import REBOOT as REBOOT_STEP
 from tests.unit.remediation.test_safety_rules import Stubs, UnsafeUpdate
@@ -64,7 +64,7 @@ def test_list_between_its_old_and_new_value_is_no_contradiction(
 ) -> None:
     before, desired = ({"VPCSecurityGroups": ["kept", group]} for group in ("old", "new"))
     record = make_record("RDS::DBInstance", "db", **desired)
-    monkeypatch.setattr("driftwarden.remediation.verification.build_finding", lambda item, *_: item)
+    monkeypatch.setattr("driftwarden.remediation.apply.verification.build_finding", lambda item, *_: item)
     baseline: Any = SimpleNamespace(values=desired)
     verifier = WriteVerifier(
         record=replace(record, observed=desired),

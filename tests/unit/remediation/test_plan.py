@@ -16,9 +16,9 @@ from driftwarden.core.model import (
     ResourceState,
 )
 from driftwarden.core.rule_file import parse_rules
-from driftwarden.remediation.digest import compute_live_digest
-from driftwarden.remediation.plan_models import PlannedResource, RefusalKind, RefusedResource
-from driftwarden.remediation.planner import ResolvedStep, ResourcePlan, plan_resource
+from driftwarden.remediation.model.digest import compute_live_digest
+from driftwarden.remediation.model.plan import PlannedResource, RefusalKind, RefusedResource
+from driftwarden.remediation.plan.planner import ResolvedStep, ResourcePlan, plan_resource
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import resolve_baseline
 from tests.support.scanners import make_scanner, rescan_offline

@@ -9,9 +9,9 @@ from unittest.mock import patch
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import PlannedRemoval
-from driftwarden.remediation.removal import ResolvedRemoval, plan_removal
+from driftwarden.remediation.model.plan import PlannedRemoval
+from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.scan.stack import ScanSettings
@@ -35,7 +35,9 @@ def plan_subject_removal(
         observed=observed,
     )
     scanner = make_scanner(record, siblings, "report")
-    with patch("driftwarden.remediation.items.SafeguardFinder.find", return_value=None):  # It reads from AWS.
+    with patch(
+        "driftwarden.remediation.plan.items.SafeguardFinder.find", return_value=None
+    ):  # It reads from AWS.
         return plan_removal(rescan_offline(scanner, record, live, ScanSettings()), scanner)
 
 

@@ -14,7 +14,7 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, SecretText, SeverityLevel
-from driftwarden.remediation.safeguards import (
+from driftwarden.remediation.safeguards.rules import (
     Safeguard,
     SafeguardFinder,
     loses_masked_value,
@@ -320,7 +320,7 @@ def test_text_of_a_resource_that_was_not_compared_is_not_checked() -> None:
 def test_acceptance_is_found_by_the_printed_path(path: Path, printed_path: Any) -> None:
     accepted = Acceptance(id="1", path=("Tags", "***"), value="b", accepted_by="ann", accepted_at="")
     difference = Difference(path=path, printed_path=printed_path, expected="a", live="c")
-    with patch("driftwarden.remediation.safeguards.list_acceptances", return_value=[accepted]):
+    with patch("driftwarden.remediation.safeguards.rules.list_acceptances", return_value=[accepted]):
         assert list_reasons(make_record("SQS::Queue", {}), difference) == [
             "it was accepted with another value"
         ]
@@ -373,7 +373,7 @@ def test_added_child(name: str, statement: Any, missing: list[str], removal: Any
     collection.name = name
     children = Mock(additions={added.path: Mock(collection=collection)})
     live = {"Policies": [{"PolicyDocument": build_policy(statement)}]}
-    with patch("driftwarden.remediation.safeguards.ChildMatcher") as matcher:
+    with patch("driftwarden.remediation.safeguards.rules.ChildMatcher") as matcher:
         matcher.return_value.find_missing.return_value = missing
         assert list_reasons(make_record("IAM::Group", {}), added, children=children, live=live) == reasons
 
@@ -405,7 +405,7 @@ def test_replacement_of_a_deleted_target(difference: Difference, refused: Differ
 def test_custom_resource_is_never_taken_for_deleted(owner_type: str, reasons: list[str]) -> None:
     added = replace(ADDED_POLICY, parent=Difference(path=("Policies",)))
     with patch(
-        "driftwarden.remediation.safeguards.list_owning_siblings",
+        "driftwarden.remediation.safeguards.rules.list_owning_siblings",
         return_value=[Mock(resource_type=owner_type)],
     ):
         assert list_reasons(make_record("IAM::Role", {}), added, Mock(is_deleted=lambda _: True)) == reasons
@@ -433,5 +433,7 @@ def test_value_that_is_shown_in_another_form_is_not_lost() -> None:
 
 
 def test_value_that_a_custom_resource_may_have_set_needs_a_selection() -> None:
-    with patch("driftwarden.remediation.safeguards.CustomResources.describe", return_value="Setup names it"):
+    with patch(
+        "driftwarden.remediation.safeguards.rules.CustomResources.describe", return_value="Setup names it"
+    ):
         assert list_reasons(make_record("IAM::Role", {}), LOST_POLICY) == ["Setup names it"]

@@ -13,11 +13,11 @@ import pytest
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation import update as update_module
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.preconditions import find_blockers, list_data_losses, list_warnings
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.write import update as update_module
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.scan.read.api import create_read_context

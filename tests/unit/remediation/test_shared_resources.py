@@ -6,8 +6,8 @@ from unittest.mock import Mock
 
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.core.model import ForeignResource, StackRef
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.shared_resources import find_conflicts, list_conflict_warnings
+from driftwarden.remediation.safeguards.shared_resources import find_conflicts, list_conflict_warnings
+from driftwarden.remediation.write.desired import DesiredProperties
 from tests.support.scanners import make_record
 from tests.support.tables import table
 

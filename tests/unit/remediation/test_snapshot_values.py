@@ -14,8 +14,8 @@ from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import replace_value
-from driftwarden.remediation.planner import ResourcePlan, plan_resource
-from driftwarden.remediation.snapshot_values import (
+from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
+from driftwarden.remediation.safeguards.snapshot_values import (
     SNAPSHOT_LABEL,
     describe_earlier_value,
     find_initial_value,

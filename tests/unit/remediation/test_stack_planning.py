@@ -15,11 +15,11 @@ from driftwarden.core.model import Acceptance, DeletedResource, LiveResource, Re
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.gate.resource_arns import ArnScope
 from driftwarden.gate.session_policy import build_grants
-from driftwarden.remediation.plan_models import PlanContent
-from driftwarden.remediation.planner import plan_resource, plan_stack
-from driftwarden.remediation.recreation import prepare_recreation
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.plan.planner import plan_resource, plan_stack
+from driftwarden.remediation.plan.recreation import prepare_recreation
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.mentions import StackNames
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
 from tests.support.scanners import REF, make_record, make_scanner

@@ -12,11 +12,11 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import Acceptance, Properties, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.desired import DesiredProperties
-from driftwarden.remediation.plan_models import PlannedRemoval
-from driftwarden.remediation.removal import plan_removal
-from driftwarden.remediation.snapshot_values import SNAPSHOT_LABEL
-from driftwarden.remediation.target_values import choose_target, has_replacement
+from driftwarden.remediation.model.plan import PlannedRemoval
+from driftwarden.remediation.plan.removal import plan_removal
+from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
+from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
+from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.resource import ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer

@@ -12,9 +12,9 @@ import pytest
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, SecretText
-from driftwarden.remediation import update
-from driftwarden.remediation.update import UpdateContext
-from driftwarden.remediation.writes import apply_update
+from driftwarden.remediation.write import update
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec import protocols
@@ -265,7 +265,7 @@ def test_only_updates_and_state_records_are_written_with_a_writing_client() -> N
         if "clients.single_attempt_client(" in module.read_text(encoding="utf-8")
     }
     # scan_now.py only starts a fleet's state machine, and sends no resource values.
-    assert users == {"cli/commands/scan_now.py", "remediation/update.py", "state/bucket.py"}
+    assert users == {"cli/commands/scan_now.py", "remediation/write/update.py", "state/bucket.py"}
 
 
 def test_cloud_control_writes_only_with_update_resource() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.remediation.permissions import CLOUD_CONTROL_WRITES, list_write_actions
+from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES, list_write_actions
 from driftwarden.resources.registry import list_types
 
 TYPES = [declared.name for declared in list_types()]

@@ -15,7 +15,7 @@ from driftwarden.core.model import (
     StackRef,
     StackState,
 )
-from driftwarden.remediation.permissions import (
+from driftwarden.remediation.permissions.actions import (
     ASSET_READS,
     CLOUD_CONTROL_READ,
     CLOUD_CONTROL_WRITES,
@@ -27,7 +27,7 @@ from driftwarden.remediation.permissions import (
     list_s3_sources,
     list_write_actions,
 )
-from driftwarden.remediation.write_permissions import (
+from driftwarden.remediation.permissions.write_permissions import (
     PASS_ROLE,
     is_read_action,
     list_dependent_actions,

@@ -30,11 +30,11 @@ from driftwarden.core.model import Outcome, StackRef, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation import text
 from driftwarden.remediation.accept import accept, is_acceptable, plan_accept
-from driftwarden.remediation.plan_models import PlanContent, RefusalKind, RevertStatus
-from driftwarden.remediation.planner import plan_stack
-from driftwarden.remediation.revert import Reverter, format_unreadable_state
-from driftwarden.remediation.revert_jobs import RevertJob, RevertResult, build_jobs
-from driftwarden.remediation.scope import is_requested
+from driftwarden.remediation.apply.revert import Reverter, format_unreadable_state
+from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
+from driftwarden.remediation.model.plan import PlanContent, RefusalKind, RevertStatus
+from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.remediation.write.scope import is_requested
 from driftwarden.reports.text import format_masked, format_mismatches
 from driftwarden.scan.stack import (
     ScanSettings,

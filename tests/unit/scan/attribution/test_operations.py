@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.permissions import list_write_actions
+from driftwarden.remediation.permissions.actions import list_write_actions
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.scan.attribution.operations import is_configuration_change
 

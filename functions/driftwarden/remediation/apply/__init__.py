@@ -1,0 +1,1 @@
+"""Apply a revert plan, and verify the result."""

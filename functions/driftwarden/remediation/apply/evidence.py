@@ -1,0 +1,88 @@
+"""Decide from a live read whether planned items are reverted.
+
+An item also drops out of a new plan if an acceptance, a rule or another stack now covers its live value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from driftwarden.compare.elements import get_element, replace_element
+from driftwarden.core.answer import YES, Answer
+from driftwarden.core.findings import Finding
+from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.policy_copies import get_target, remove_target
+from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.remediation.model.plan import PlanItem
+from driftwarden.reports.display import format_suppression
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.secrets.findings import strip_fingerprints
+
+
+def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:
+    """Return whether each item has its planned value in AWS. Any other answer has a redacted reason.
+
+    Args:
+        items: Changes and removals of one resource.
+        result: An evaluated scan of that resource, or None if the stack no longer has it.
+    """
+    answers = (_check_item(item, result) for item in items)
+    return next((answer for answer in answers if not answer.is_yes), YES)
+
+
+def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | None) -> list[PlanItem]:
+    """Return the items that a scan shows unreverted, if each still has the value from before the revert.
+
+    An eventually consistent API can return that value again. Any other value is a new edit, and gives [].
+    """
+    live = (
+        {finding.path: finding.live for finding in result.findings if not finding.suppression}
+        if result
+        else {}
+    )
+    pending = [item for item in items if not _check_item(item, result).is_yes]
+    is_stale = all(
+        item.path_segments in live
+        and strip_fingerprints(live[item.path_segments]) == strip_fingerprints(item.live)
+        for item in pending
+    )
+    return pending if is_stale else []
+
+
+def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
+    path: Path = item.path_segments
+    if result is None or result.live is None or result.resolved_baseline is None:
+        return Answer.unknown(f"{item.path} could not be read")
+    before, after = strip_fingerprints(item.live), strip_fingerprints(item.recorded)
+    for finding in result.findings:
+        if _contradicts(finding, path, before, after):
+            cause = f"is now {format_suppression(finding.suppression)}" if finding.suppression else "differs"
+            return Answer.no(f"{item.path} was not reverted: its live value {cause}")
+    resource_type = result.record.resource_type
+    live = result.select_copy(get_target(path)).live
+    path = remove_target(path)
+    if before is not ABSENT and before == get_element(resource_type, live, path):
+        return Answer.no(f"{item.path} was not reverted: it has the same value, but is no longer a finding")
+    is_unknown = get_element(resource_type, result.resolved_baseline.values, path) is UNKNOWN
+    if is_unknown or is_within(path, (gap.path for gap in result.resource.gaps)):
+        return Answer.unknown(f"{item.path} could not be compared. {result.resource.reason}".strip())
+    return YES
+
+
+def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
+    """Return whether a finding shows another value than `after` at, around or inside a path."""
+    if not overlaps(finding.path, [path]):
+        return False
+    live = strip_fingerprints(finding.live)
+    if finding.path == path:
+        return bool(live != after)
+
+    def narrow(value: Any, outer: Path, inner: Path) -> Any:
+        root = replace_element(finding.resource_type, {}, outer, value)
+        return get_element(finding.resource_type, root, inner)
+
+    if len(finding.path) < len(path):
+        return bool(finding.suppression and narrow(live, finding.path, path) != after)
+    # The plan leaves out the elements that were already suppressed.
+    return bool(narrow(before, path, finding.path) == live != narrow(after, path, finding.path))

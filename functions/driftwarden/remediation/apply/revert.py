@@ -1,0 +1,180 @@
+"""Execute a revert plan under the stack lock."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections.abc import Callable
+from contextlib import nullcontext
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.advice import RESTORE_STATE
+from driftwarden.core.errors import StateError, StateUnreadable, UpdateFailed
+from driftwarden.core.model import Properties, ResourceState, StackState
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.apply.confirmation import ConfirmationRecorder
+from driftwarden.remediation.apply.order import (
+    add_revert_dependencies,
+    find_dependencies,
+    run_in_dependency_order,
+)
+from driftwarden.remediation.apply.worker import RevertWorker
+from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
+from driftwarden.remediation.model.plan import PlanContent, RevertStatus
+from driftwarden.remediation.plan.child_removal import RemovalClientFactory
+from driftwarden.remediation.safeguards.put_backs import PutBackTracker
+from driftwarden.remediation.write.dry_run import AccessCheck
+from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.stack import ScanSettings, create_resource_scanner, rescan_resource
+from driftwarden.scan.unsettled import clear_unsettled, find_settled
+from driftwarden.secrets import LiveResolver, Redactor
+from driftwarden.state import LockOperation, StackLock
+from driftwarden.state.source import StackSource
+
+DEFAULT_CONCURRENCY: Final = 4
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reverter:
+    """Executes revert plans, updating up to `concurrency` resources at a time."""
+
+    store: StackSource
+    clients: Clients
+    redactor: Redactor
+    settings: ScanSettings
+    concurrency: int = DEFAULT_CONCURRENCY
+    timeouts: RevertTimeouts = field(default_factory=RevertTimeouts)
+    get_write_clients: Callable[[ResourceState, Properties], Clients] | None = None
+    """Returns clients scoped to one resource, given its state and live properties. Default: `clients`."""
+    get_removal_clients: RemovalClientFactory | None = None
+    """Returns clients scoped to the removal of one child. Default: `clients`."""
+    check_access: AccessCheck | None = None
+    """The check with which the plan was created."""
+    put_backs: PutBackTracker | None = None
+    """Shared by the calls that each execute a part of one plan. By default, each call has its own."""
+    plan_id: str = ""
+    """The short id of the approved plan, by which the lock names this revert."""
+
+    def revert(
+        self,
+        plan: PlanContent,
+        *,
+        only: ResourceSelector | None = SELECT_ALL,
+        removals: ResourceSelector | None = None,
+        before_write: Callable[[str], None] = lambda logical_id: None,
+        on_result: Callable[[RevertResult], None] = lambda result: None,
+    ) -> list[RevertResult]:
+        """Execute a plan while holding the stack lock.
+
+        Resources are updated concurrently, dependencies first. A resource that changed since planning is
+        skipped, and so is a removal whose put-back failed. An interrupt waits for in-flight requests and
+        releases the lock.
+
+        Args:
+            plan: A plan created by this process.
+            only: The changes to revert. None reverts nothing.
+            removals: The undeclared values to remove. None removes nothing.
+            before_write: Called in a worker thread with the logical id, before the resource's first write. If
+                it raises, nothing is sent.
+            on_result: Called in the calling thread as each resource finishes.
+
+        Returns:
+            One result per selected resource, sorted by logical id.
+
+        Raises:
+            LockHeld: Another process holds the lock, or the stack is being deployed.
+            StateError: The state cannot be read.
+        """
+        jobs = build_jobs(plan, only, removals)
+        control = self.store.control
+        lock = control.lock(plan.ref, LockOperation.REVERT, self.plan_id) if control.has_bucket else None
+        with lock or nullcontext():
+            state = self.store.load(plan.ref)
+            self.store.check_writable(state.ref, state.origin.etag)
+            if state.unreadable:
+                raise StateUnreadable(format_unreadable_state(state))
+            stop = threading.Event()
+            worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
+            recorder = ConfirmationRecorder(control, plan.ref)
+            updated = [job.logical_id for job in jobs if job.step]
+            records = add_revert_dependencies(worker.scanner.context, updated, worker.put_backs.dependencies)
+            results = run_in_dependency_order(
+                {job.logical_id: job for job in jobs},
+                find_dependencies([job.logical_id for job in jobs], records),
+                lambda job: recorder.record(job, worker.run(job)),
+                stop,
+                self.concurrency,
+                on_result,
+            )
+            reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
+            self._settle(worker, [job for job in jobs if job.logical_id in reverted])
+            return sorted(results, key=lambda result: result.logical_id)
+
+    def _settle(self, worker: RevertWorker, jobs: list[RevertJob]) -> None:
+        """Clear cdkd's marks on the unsettled properties that AWS confirms as reverted."""
+        scanner, state = worker.scanner, worker.scanner.state
+        settled = {
+            job.logical_id: find_settled(result, job.paths)
+            for job in jobs
+            if (record := state.records[job.logical_id]).unsettled
+            and (result := rescan_resource(scanner, record, self.settings)).live is not None
+        }
+        if worker.lock and any(settled.values()):
+            edit = partial(clear_unsettled, settled=settled)
+            try:
+                self.store.update_baselines(state, edit, worker.lock, self.redactor)
+            except StateError as error:
+                log.warning("The reverted properties stay unsettled until the next deploy. %s", error)
+
+    def _create_worker(
+        self,
+        plan: PlanContent,
+        jobs: list[RevertJob],
+        state: StackState,
+        lock: StackLock | None,
+        stop: threading.Event,
+        before_write: Callable[[str], None],
+    ) -> RevertWorker:
+        resolver = LiveResolver(self.clients, self.redactor)
+        resolver.register_stack_secrets(state)
+        scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
+        items = ((job.logical_id, item) for job in jobs for item in job.items)
+        return RevertWorker(
+            put_backs=self.put_backs or PutBackTracker(scanner.context, items, plan.refused),
+            scanner=scanner,
+            settings=self.settings,
+            clients=self.clients,
+            get_write_clients=self.get_write_clients,
+            get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
+            check_access=self.check_access,
+            lock=lock,
+            check_stack=lambda: self.store.check_writable(state.ref, state.origin.etag),
+            timeouts=self.timeouts,
+            pause=_make_interruptible_sleep(stop),
+            before_write=before_write,
+            refresh_other_stacks=lambda: self.store.get_other_stacks(state.ref, refresh=True),
+            state_changed=state.origin.etag != plan.state.etag,
+        )
+
+
+def format_unreadable_state(state: StackState) -> str:
+    """Return the error message for a state that has unreadable resource entries."""
+    rows = ", ".join(row.logical_id for row in state.unreadable)
+    return (
+        f"The state of stack {state.ref.name} has entries that cannot be read ({rows}), so nothing was "
+        f"accepted or reverted. To repair it, {RESTORE_STATE}."
+    )
+
+
+def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
+    def pause(seconds: float) -> None:
+        if stop.wait(seconds):
+            raise UpdateFailed("interrupted before the update could be verified")
+
+    return pause

@@ -1,0 +1,1 @@
+"""The data model of revert plans and their results."""

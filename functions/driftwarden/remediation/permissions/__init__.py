@@ -1,0 +1,1 @@
+"""Derive the IAM permissions that scans and reverts need."""

@@ -1,0 +1,211 @@
+"""Derive the IAM actions for scans and reverts from the calls that resource types declare."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from driftwarden.remediation.write.update import list_write_operations
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
+from driftwarden.resources.registry import find_parent_type, find_service_reader, get_declaration, list_types
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.skipped import should_read
+from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.types import Call, ResourceType, Write
+
+MAX_SESSION_POLICY_CHARS: Final = 2048
+"""Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""
+
+MULTI_REGION_TYPES: Final = frozenset({"AWS::DynamoDB::GlobalTable"})
+"""Types that are also read and updated in the regions of their replicas."""
+
+ASSET_READS: Final = ("s3:GetObject", "s3:GetObjectVersion")
+"""Actions for comparing function code and definitions in S3. Grant them only on asset buckets."""
+
+_COMMON_ACTIONS: Final = (
+    "cloudtrail:LookupEvents",
+    "kms:Decrypt",
+    "secretsmanager:BatchGetSecretValue",
+    "secretsmanager:GetSecretValue",
+    "secretsmanager:ListSecretVersionIds",
+    "securityhub:BatchImportFindings",
+    "ssm:GetParameter",
+    "ssm:GetParameters",
+)
+"""Actions for resolving dynamic references, attributing changes and publishing to Security Hub."""
+
+
+def list_default_types() -> tuple[str, ...]:
+    """Return the types for which the registry declares service calls, for themselves or their children."""
+    return tuple(
+        spec.name for spec in list_types() if spec.has_reader or spec.writes or find_parent_type(spec.name)
+    )
+
+
+def list_s3_sources(resource_type: str) -> list[str]:
+    """Return the properties of a type that locate a definition in S3. Reading it needs `ASSET_READS`."""
+    spec = get_declaration(resource_type)
+    return [name for item in (spec.expansions if spec else ()) for name in item.s3_sources]
+
+
+def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted IAM actions needed to read these CloudFormation types.
+
+    An undeclared type needs `cloudformation:GetResource` plus the actions of its Cloud Control handler, which
+    uses the caller's credentials.
+    """
+    types = tuple(resource_types)
+    actions = {
+        action for name in list_cloud_control_read_types(types) for action in list_handler_read_actions(name)
+    }
+    for spec in (*_iter_specs(types), *_iter_child_specs(types)):
+        actions |= _get_read_actions(spec)
+    return tuple(sorted(actions))
+
+
+def list_handler_read_actions(resource_type: str) -> tuple[str, ...]:
+    """Return the read handler's permissions from the type's registry schema, or () if unknown."""
+    schema = get_schema(resource_type)
+    return schema.read_actions if schema else ()
+
+
+def list_batch_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted additional IAM actions for batch reads of these types.
+
+    They are optional: if one is denied, resources are read individually with the same results.
+    """
+    actions: set[str] = set()
+    for spec in _iter_specs(resource_types):
+        actions |= _get_actions(spec, spec.batches) - _get_read_actions(spec)
+    return tuple(sorted(actions))
+
+
+def list_write_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted IAM actions that a revert needs in addition to `list_read_actions`.
+
+    Excludes `iam:PassRole` and the actions that Cloud Control handlers call with the caller's credentials.
+    """
+    actions: set[str] = set()
+    for spec in _iter_specs(resource_types):
+        actions |= _get_write_actions(spec)
+    return tuple(sorted(actions))
+
+
+def list_removal_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted IAM actions that remove policies and child resources added to these types."""
+    return tuple(
+        sorted({action for spec in _iter_child_specs(resource_types) for action in _get_write_actions(spec)})
+    )
+
+
+def list_update_read_actions(resource_types: Iterable[str]) -> set[str]:
+    """Return the actions of the reads that only updates make. They use the credentials of the scan."""
+    specs = (*_iter_specs(resource_types), CLOUD_CONTROL_TYPE)
+    return {action for spec in specs for action in _get_actions(spec, spec.update_read_calls)}
+
+
+def list_cloud_control_read_types(resource_types: Iterable[str]) -> tuple[str, ...]:
+    """Return the sorted types that only Cloud Control can read."""
+    return tuple(
+        sorted({name for name in resource_types if find_service_reader(name) is None and should_read(name)})
+    )
+
+
+def build_read_session_policy(
+    resource_types: Iterable[str], by_cloud_control: Iterable[str] = (), extra_actions: Iterable[str] = ()
+) -> str:
+    """Build an STS session policy that limits a read-only role to these types.
+
+    The longest action lists are replaced by `service:*` until the policy fits. This is safe because a session
+    cannot exceed its role.
+
+    Args:
+        resource_types: CloudFormation type names.
+        by_cloud_control: Types read through Cloud Control. Their handlers' services always get a wildcard,
+            because the registry's permission lists can be outdated.
+        extra_actions: The configured `extra_read_actions`.
+
+    Returns:
+        The policy as JSON, or "" if it does not fit or a handler's permissions are unknown.
+    """
+    types, handler_actions = (
+        tuple(resource_types),
+        {name: list_handler_read_actions(name) for name in by_cloud_control},
+    )
+    if not all(handler_actions.values()):
+        return ""
+    services: dict[str, list[str]] = {}
+    for action in {
+        *list_read_actions(types),
+        *list_batch_actions(types),
+        *_COMMON_ACTIONS,
+        *extra_actions,
+        *(ASSET_READS if "AWS::Lambda::Function" in types or any(map(list_s3_sources, types)) else ()),
+        CLOUD_CONTROL_READ,
+    }:
+        services.setdefault(action.partition(":")[0], []).append(action)
+    for service in {action.partition(":")[0] for actions in handler_actions.values() for action in actions}:
+        services[service] = [f"{service}:*"]
+    by_length = sorted(services, key=lambda name: sum(map(len, services[name])), reverse=True)
+    for longest in [None, *by_length]:
+        if longest:
+            services[longest] = [f"{longest}:*"]
+        allowed = sorted(action for actions in services.values() for action in actions)
+        statement = {"Effect": "Allow", "Action": allowed, "Resource": "*"}
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
+        if len(policy) <= MAX_SESSION_POLICY_CHARS:
+            return policy
+    return ""
+
+
+def list_called_services() -> frozenset[str]:
+    """Return the boto3 names of all services that declared types may call."""
+    supplements = (spec.supplement for spec in list_types() if spec.supplement)
+    return frozenset(
+        request.service or spec.service
+        for spec in (*list_types(), *supplements, *_iter_child_specs(list_default_types()))
+        if spec.service
+        for request in _list_requests(spec)
+    )
+
+
+def _list_requests(spec: ResourceType) -> tuple[Call | BatchRead | Write, ...]:
+    return (*spec.calls, *spec.extra_read_calls, *spec.update_read_calls, *spec.batches, *_list_writes(spec))
+
+
+def _list_writes(spec: ResourceType) -> list[Write]:
+    return [request for write in spec.all_writes for request in list_write_operations(write)]
+
+
+def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
+    for name in resource_types:
+        spec = find_service_reader(name)
+        if spec is not None or should_read(name):
+            yield spec or CLOUD_CONTROL_TYPE
+        if spec is None and (declaration := get_declaration(name)):
+            yield from filter(None, (declaration if declaration.all_writes else None, declaration.supplement))
+
+
+def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
+    return (parent.child_spec for name in resource_types if (parent := find_parent_type(name)))
+
+
+def _get_read_actions(spec: ResourceType) -> set[str]:
+    return _get_actions(spec, (*spec.calls, *spec.extra_read_calls))
+
+
+def _get_write_actions(spec: ResourceType) -> set[str]:
+    return _get_actions(spec, (*spec.update_read_calls, *_list_writes(spec)))
+
+
+def _get_actions(spec: ResourceType, requests: Iterable[Call | BatchRead | Write]) -> set[str]:
+    return {
+        request.action or get_iam_action(request.service or spec.service, request.operation)
+        for request in requests
+    }
+
+
+(CLOUD_CONTROL_READ,) = _get_read_actions(CLOUD_CONTROL_TYPE)
+CLOUD_CONTROL_WRITES = tuple(sorted(_get_write_actions(CLOUD_CONTROL_TYPE)))

@@ -1,0 +1,138 @@
+"""Derive the IAM actions and passed roles of an update from the requests of its dry run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple
+
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES
+from driftwarden.remediation.permissions.write_permissions import (
+    PASS_ROLE,
+    find_passed_roles,
+    is_read_action,
+    list_dependent_actions,
+    uses_cloud_control,
+)
+from driftwarden.remediation.write.update import UpdateContext, is_unset
+from driftwarden.resources.schema import TypeSchema, get_schema
+from driftwarden.resources.spec.tags import is_tag_property
+
+_CUSTOMER_KEY: Final = re.compile(r":key/|alias/(?!aws/)|^mrk-|^[0-9a-f-]{36}$")
+_GENERIC_WORDS: Final = frozenset({"attribute", "config", "configuration", "for", "from", "to", "with"})
+_RESOURCE_POLICY_SERVICES: Final = ("kinesis:", "kms:")
+"""The policy of the stream or key can allow these actions without the role's."""
+
+
+class Access(NamedTuple):
+    """IAM actions, and the ARNs or names of the roles that are passed."""
+
+    actions: set[str]
+    roles: set[str]
+
+
+def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]], set[str]]) -> Access:
+    """Return the access without which a finished dry run would be denied.
+
+    Args:
+        update: The dry run.
+        find_missing: Returns those of some actions that the role lacks. Where a handler calls one of several
+            actions, they are required only if the role has none of them.
+    """
+    access = Access({request.action for request in update.requests}, set())
+    restored = find_passed_roles({name: update.desired.get(name)} for name in update.drifted)
+    for request in update.requests:
+        # Some requests have the role in a generic field, such as `AttributeValue`.
+        access.roles.update(find_passed_roles([request.params]), restored & {*iter_strings(request.params)})
+        if request.operation == "AddRoleToInstanceProfile":
+            access.roles.add(request.params["RoleName"])
+    for name, actions in _iter_dependent_actions(update):
+        access.actions.update(a for a in actions - {PASS_ROLE} if not a.startswith(_RESOURCE_POLICY_SERVICES))
+        if PASS_ROLE in actions:
+            access.roles.update(_find_indirect_roles(update, name) or ())
+    for name, schema in _iter_handled(update):
+        writes, passes_roles = _select_handler_writes(schema, name)
+        access.actions.update(filter(is_read_action, _list_own(schema, schema.read_actions)))
+        access.actions.update(writes if find_missing(writes) == writes else ())
+        if PASS_ROLE in schema.update_actions:
+            sent = {name, *(update.desired if passes_roles else ())} - {
+                p[0] for p in schema.create_only if not p[1:]
+            }
+            access.roles.update(find_passed_roles({key: update.desired.get(key)} for key in sent))
+    return access
+
+
+def list_possible_access(update: UpdateContext) -> dict[str, Access]:
+    """Return, by property, the access whose need depends on something that a scan does not read."""
+    possible = {name: _select_handler_writes(schema, name)[0] for name, schema in _iter_handled(update)}
+    for name, actions in _iter_dependent_actions(update):
+        if not any(map(_CUSTOMER_KEY.search, iter_strings(update.desired[name]))):
+            actions.difference_update([action for action in actions if action.startswith("kms:")])
+        if _find_indirect_roles(update, name) is not None:
+            actions.discard(PASS_ROLE)
+        possible[name] = actions
+    return {name: Access(actions, set()) for name, actions in possible.items()}
+
+
+def _iter_dependent_actions(update: UpdateContext) -> Iterator[tuple[str, set[str]]]:
+    for name in sorted(update.drifted):
+        if not (uses_cloud_control(update.record, name) or is_unset(update.desired.get(name))):
+            yield name, list_dependent_actions(update.record.resource_type, [name])
+
+
+def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
+    """Return the roles of the resources that a property names, such as a task definition. None if unknown."""
+    ids = {*iter_strings(update.desired[name])}
+    named = [
+        record.properties for record in update.read_context.siblings.values() if record.physical_id in ids
+    ]
+    is_known = named and "IamInstanceProfile" not in str(named)
+    return find_passed_roles(named) if is_known else None
+
+
+def _iter_handled(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
+    """Yield each property that a Cloud Control handler writes with the caller's credentials."""
+    schema = get_schema(update.record.resource_type)
+    if schema and any(request.action in CLOUD_CONTROL_WRITES for request in update.requests):
+        yield from (
+            (name, schema) for name in sorted(update.drifted) if uses_cloud_control(update.record, name)
+        )
+
+
+def _select_handler_writes(schema: TypeSchema, name: str) -> tuple[set[str], bool]:
+    """Return the actions with which a handler may write a property, and whether they send the whole resource.
+
+    A schema lists the actions for all properties together, so they are matched by name:
+    `PutProvisionedConcurrencyConfig` writes `ProvisionedConcurrencyConfig`, and `UpdateAlias` the rest.
+    """
+    writes = {a for a in _list_own(schema, schema.update_actions) if not is_read_action(a)}
+    tagging = {action for action in writes if re.search("Tag|Untag", action)}
+    if tagging and is_tag_property(name):
+        return tagging, False
+    type_words = _split_words(schema.name.rpartition(":")[2]) | _GENERIC_WORDS
+    subjects = {a: _split_words(re.sub(r".*:[A-Z]+[a-z]*", "", a)) - type_words for a in writes - tagging}
+    # `CreateLoadBalancerPolicy` writes `Policies`, but not `AccessLoggingPolicy`.
+    updates, named = (
+        {a for a in subjects if not re.search(":(Create|Delete)", a)},
+        _split_words(name) - type_words,
+    )
+    specific = {
+        a for a, words in subjects.items() if words and (words <= named if a in updates else words == named)
+    }
+    general = {action for action in updates if not subjects[action]}
+    return specific or general or {*subjects}, not specific
+
+
+def _list_own(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
+    """Select the actions of the type's own service. Those of others depend on optional features."""
+    services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
+    named = schema.name.split("::")[1].lower()
+    own = max(services, key=lambda name: (name.partition("-")[0] in named, services.count(name)), default="")
+    return [action for action in actions if action.startswith(f"{own}:")]
+
+
+def _split_words(name: str) -> set[str]:
+    """Return the lower-case words of a name, without plural endings."""
+    words = re.findall(r"[A-Z]+(?![a-z])|[A-Z][a-z0-9]+", name)
+    return {re.sub("(ies|y|s)$", "", word.lower()) for word in words}

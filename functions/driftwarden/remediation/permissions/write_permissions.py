@@ -1,0 +1,119 @@
+"""The IAM actions of an update beyond its own API calls, and the actions that a revert role gets."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.aws.denials import READ_ACTION_PATTERN
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.permissions.actions import (
+    CLOUD_CONTROL_WRITES,
+    list_default_types,
+    list_handler_read_actions,
+    list_removal_actions,
+    list_write_actions,
+)
+from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE, SERVICE
+from driftwarden.resources.handler_actions import HANDLER_ACTIONS
+from driftwarden.resources.registry import find_service_reader, select_writer
+from driftwarden.resources.schema.store import get_schema
+
+PASS_ROLE: Final = "iam:PassRole"  # noqa: S105 - an IAM action
+
+_ROLE_ARN: Final = re.compile(r"arn:[^:]+:iam::\d{12}:role/[^*?$]+")
+_ROLE_FIELD: Final = re.compile(r"(role|credentials|caller)(arn)?s?$", re.IGNORECASE)
+_DATA_ACTION: Final = re.compile(
+    r"[\w-]+:Get(Object\w*|Item|SecretValue|\w*Token)"
+    r"|ecr:(BatchGetImage|GetDownloadUrlForLayer)|s3express:CreateSession",
+    re.IGNORECASE,
+)
+
+
+def is_read_action(action: str) -> bool:
+    """Return whether an IAM action only reads configuration."""
+    return bool(re.fullmatch(READ_ACTION_PATTERN, action, re.IGNORECASE)) and not _DATA_ACTION.fullmatch(
+        action
+    )
+
+
+def uses_cloud_control(record: ResourceState, name: str = "") -> bool:
+    """Return whether a Cloud Control handler updates the resource, or its top-level property `name`."""
+    spec = select_writer(record, name)
+    return spec.service == SERVICE or CLOUD_CONTROL_WRITE in spec.writes
+
+
+def list_handler_update_actions(resource_type: str) -> set[str]:
+    """Return the actions that the type's Cloud Control handlers may call during an update.
+
+    The registry schema lists the actions for all properties. One update usually needs only some of them.
+    """
+    schema = get_schema(resource_type)
+    return {*(schema.update_actions if schema else ()), *list_handler_read_actions(resource_type)}
+
+
+def list_dependent_actions(resource_type: str, names: Collection[str] | None = None) -> set[str]:
+    """Return the IAM actions that a service checks or calls as the caller when properties are set.
+
+    Args:
+        resource_type: CloudFormation type name. A type without a service reader has no such actions.
+        names: Top-level property names. None selects all properties.
+    """
+    spec = find_service_reader(resource_type)
+    return {
+        action
+        for path, prop in (spec.properties if spec else {}).items()
+        if names is None or path.partition(".")[0] in names
+        for action in prop.dependent_actions
+    }
+
+
+def list_cross_service_reads(resource_type: str) -> set[str]:
+    """Return the update handler's reads in other services, with which a service validates a request."""
+    own = tuple({action.partition(":")[0] + ":" for action in list_write_actions([resource_type])})
+    reads = filter(is_read_action, list_handler_update_actions(resource_type))
+    return {action for action in reads if not action.startswith(own)}
+
+
+def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
+    """Return the actions that a revert role gets for these types without `extra_write_actions`.
+
+    These are the declared updates and removals, `HANDLER_ACTIONS`, and the reads that services and Cloud
+    Control handlers make on the caller's behalf. Other indirect writes, and `iam:PassRole`, are opt-in.
+
+    Args:
+        resource_types: The configured types. Without any, the default types and the common handlers apply.
+    """
+    declared = resource_types or list_default_types()
+    types = resource_types or {*declared, *HANDLER_ACTIONS}
+    indirect = (
+        action
+        for name in types
+        for action in list_dependent_actions(name) | list_handler_update_actions(name)
+    )
+    return {
+        *list_write_actions(declared),
+        *list_removal_actions(declared),
+        *CLOUD_CONTROL_WRITES,
+        *(action for name in types for action in HANDLER_ACTIONS.get(name, ())),
+        *filter(is_read_action, indirect),
+    }
+
+
+def find_passed_roles(values: Iterable[Mapping[str, Any]]) -> set[str]:
+    """Return the role ARNs in fields such as `Role` or `CredentialsArn`. Policy principals do not count."""
+    return {role for value in values for role in _iter_passed_roles(value, "")}
+
+
+def _iter_passed_roles(value: Any, field: str) -> Iterator[str]:
+    if isinstance(value, Mapping):
+        for name, item in value.items():
+            # Tags and environment variables can hold a role's ARN without passing the role.
+            if not str(name).lower().endswith(("tags", "variables")):
+                yield from _iter_passed_roles(item, str(name))
+    elif isinstance(value, list | tuple):
+        for item in value:
+            yield from _iter_passed_roles(item, field)
+    elif isinstance(value, str) and _ROLE_FIELD.search(field) and _ROLE_ARN.fullmatch(value):
+        yield value

@@ -1,0 +1,1 @@
+"""Build a revert plan from the result of a scan."""

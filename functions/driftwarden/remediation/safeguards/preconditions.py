@@ -1,0 +1,232 @@
+"""Find what the declarations and the stack say against a revert. The writers' own checks run in `dry_run`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import Any
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.siblings.autoscaling import get_autoscaled_paths, is_element_scaled
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
+from driftwarden.remediation.safeguards.shared_resources import find_conflicts
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import Blocker
+from driftwarden.remediation.write.update import list_write_operations
+from driftwarden.remediation.write.writes import find_unwritable_reason, get_written_properties
+from driftwarden.resources.registry import get_declared_properties, select_reader, select_writer
+from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.warnings import RevertWarning
+
+
+def find_blockers(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, Blocker]:
+    """Return (refusal kind, reason) by name for each top-level property that cannot be reverted."""
+    blockers = {
+        **_find_not_updatable(record, desired),
+        **_find_refused(record, desired, live, context),
+        **find_conflicts(record, desired, live, context),
+        **_find_create_only(record, desired, live),
+        **{
+            name: (RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")
+            for name, children in get_type_rules(record.resource_type).defined_children.items()
+            if name in desired.drifted
+        },
+        **_find_unreadable(record, desired, live),
+    }
+    return {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
+
+
+def _find_create_only(
+    record: ResourceState, desired: DesiredProperties, live: Properties
+) -> dict[str, Blocker]:
+    return {
+        pattern[0]: (
+            RefusalKind.UPDATE_NOT_SUPPORTED,
+            f"{format_path(pattern)} can only be set when the resource is created",
+        )
+        for pattern in sorted(get_type_rules(record.resource_type).schema.create_only, reverse=True)
+        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
+    }
+
+
+def _find_unreadable(
+    record: ResourceState, desired: DesiredProperties, live: Properties
+) -> dict[str, Blocker]:
+    """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
+    return {
+        name: (
+            RefusalKind.REFUSED,
+            f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}",
+        )
+        for gap in find_gaps(record, live)
+        for name in desired.drifted
+        if gap.reason == UNSUPPORTED_REASON and _may_replace(record, name, gap.path)
+    }
+
+
+def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
+    if path[0] == name or uses_cloud_control(record, name):
+        return True
+    spec = select_writer(record, name)
+    # A request that overwrites several properties may reset the new ones too.
+    written = (
+        {key.partition(".")[0] for key in get_written_properties(spec, write)}
+        for write in spec.writes
+        if isinstance(write, Write) and write.style in {"whole", "put"}
+    )
+    return any({name} < names and (len(path) == 1 or path[0] in names) for names in written)
+
+
+def _find_not_updatable(record: ResourceState, desired: DesiredProperties) -> dict[str, Blocker]:
+    if not select_reader(record).writes:
+        reason = "Driftwarden has no write for this resource type"
+        return dict.fromkeys(desired.drifted, (RefusalKind.UPDATE_NOT_SUPPORTED, reason))
+    blockers = (
+        (key, find_unwritable_reason(select_writer(record, key), key, desired.values))
+        for key in sorted(desired.drifted)
+    )
+    return {key: (RefusalKind.UPDATE_NOT_SUPPORTED, reason) for key, reason in blockers if reason}
+
+
+def _find_refused(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, Blocker]:
+    """Find properties that AWS may be able to update but that are unsafe to revert."""
+    blockers = {}
+    warnings = list(_iter_applicable(record, lambda prop: prop.refuse, desired, live))
+    for path, text in reversed(warnings):
+        blockers[path.partition(".")[0]] = RefusalKind.REFUSED, f"{path}: {text}"
+    for pattern in get_autoscaled_paths(record, context):
+        is_scaled = partial(is_element_scaled, record, context, pattern)
+        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
+            reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
+            blockers[pattern[0]] = RefusalKind.REFUSED, reason
+    return blockers
+
+
+def _find_coupled(
+    spec: ResourceType, refused: Mapping[str, Blocker], drifted: frozenset[str]
+) -> dict[str, Blocker]:
+    """Find properties that must be sent in the same request as a blocked one."""
+    blockers: dict[str, Blocker] = {}
+    for write in spec.writes:
+        if not _is_one_request(write):
+            continue
+        names = {path.partition(".")[0] for path in get_written_properties(spec, write)} & drifted
+        for first in sorted(names & refused.keys())[:1]:
+            reason = (
+                f"{list_write_operations(write)[0].operation} sends it together with {first}, "
+                f"which is refused"
+            )
+            blockers |= {name: (RefusalKind.REFUSED, f"{name}: {reason}") for name in names - refused.keys()}
+    return blockers
+
+
+def _is_one_request(write: AnyWrite) -> bool:
+    """Return whether a write's properties are inseparable. Custom writes are assumed to be."""
+    if isinstance(write, CustomWrite):
+        return not write.writes_all_properties
+    return isinstance(write, Write) and (
+        write.style in {"whole", "put"} or write.finalize_request is not None
+    )
+
+
+def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
+    """Return the warnings that the plan shows for this update.
+
+    Args:
+        record: The resource's state.
+        desired: The properties that the revert would write.
+        live: Properties read from AWS.
+
+    Returns:
+        One `path: text` string per side effect or possible replacement.
+    """
+    warnings = _iter_applicable(record, _get_warning, desired, live)
+    declared = tuple(f"{path}: {text}" for path, text in warnings)
+    conditional = [
+        f"{format_path(pattern)}: AWS may not be able to change it without a replacement"
+        for pattern in _get_conditional_create_only(record)
+        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
+    ]
+    return (*declared, *conditional)
+
+
+def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
+    """Return a description of each data loss that this update would cause."""
+    return tuple(text for _, text in _iter_applicable(record, _get_data_loss_warning, desired, live))
+
+
+def _get_warning(prop: Prop) -> str | RevertWarning:
+    return prop.warn
+
+
+def _get_data_loss_warning(prop: Prop) -> str | RevertWarning:
+    return prop.warn if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data else ""
+
+
+def _iter_applicable(
+    record: ResourceState,
+    get_warning: Callable[[Prop], str | RevertWarning],
+    desired: DesiredProperties,
+    live: Properties,
+) -> Iterator[tuple[str, str]]:
+    for path, prop in get_declared_properties(record.resource_type).items():
+        warning = get_warning(prop)
+        if not warning or path.partition(".")[0] not in desired.drifted:
+            continue
+        target, current = get_path(desired.values, path), get_path(live, path)
+        if target is ABSENT:
+            target = prop.reset_value
+        if target == current:
+            continue
+        if isinstance(warning, str):
+            yield path, warning
+        elif (warning.is_triggered_by if get_warning is _get_warning else warning.when)(target, current):
+            yield path, warning.text
+
+
+def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:
+    schema = get_schema(record.resource_type)
+    return schema.conditional_create_only if schema else ()
+
+
+def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
+    """Compare at a schema path. Paths inside lists never differ, because `*` selects no element."""
+    path = ".".join(pattern)
+    return bool(get_path(desired, path) != get_path(live, path))
+
+
+def _changes_scaled_value(
+    desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
+) -> bool:
+    target, current = (dict(_iter_values(properties, pattern, ())) for properties in (desired, live))
+    return any(
+        target[location] != current[location]
+        for location in target.keys() & current.keys()
+        if "*" not in pattern or is_scaled({"IndexName": location[pattern.index("*")]})
+    )
+
+
+def _iter_values(
+    value: Any, pattern: SchemaPath, location: tuple[Any, ...]
+) -> Iterator[tuple[tuple[Any, ...], Any]]:
+    """Yield (location, value) for each match of a schema path. List elements are keyed by IndexName."""
+    if not pattern:
+        yield location, value
+    elif pattern[0] == "*":
+        for item in value if isinstance(value, list) else ():
+            name = item.get("IndexName") if isinstance(item, Mapping) else None
+            yield from _iter_values(item, pattern[1:], (*location, name))
+    elif isinstance(value, Mapping) and value.get(pattern[0], ABSENT) is not ABSENT:
+        yield from _iter_values(value[pattern[0]], pattern[1:], (*location, pattern[0]))

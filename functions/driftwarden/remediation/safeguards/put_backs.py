@@ -1,0 +1,158 @@
+"""Find the removals that must wait for a put-back, because what they remove may be its replacement.
+
+For example, a role's policy `app` is deleted and `fix` is added. If `app` cannot be put back, `fix` stays.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Final, TypeAlias
+
+from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.elements import get_property
+from driftwarden.compare.severity.policies import extract_statements, find_uncovered
+from driftwarden.compare.siblings.owned import list_owning_siblings
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.core.property_paths import iter_strings, overlaps
+from driftwarden.remediation.model.plan import PlanItem, RefusedResource, RevertStatus
+from driftwarden.resources.registry import find_parent_type, get_declaration
+from driftwarden.resources.spec.siblings import list_or_empty, refers_to
+from driftwarden.resources.spec.tags import is_tag_property
+
+_Items: TypeAlias = Iterable[tuple[str, PlanItem]]
+_AWS_GRANT: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
+
+
+@dataclass(frozen=True)
+class _Change:
+    record: ResourceState
+    path: Path
+    before: Any
+    after: Any
+
+    @property
+    def key(self) -> tuple[str, Path]:
+        return self.record.logical_id, self.path
+
+    @property
+    def name(self) -> str:
+        return str(self.path[0]) if self.path else ""
+
+    @cached_property
+    def restored(self) -> set[str]:
+        return _list_effects(self.after, self.before)
+
+    @cached_property
+    def is_attachment(self) -> bool:
+        """Whether it changes what the resource gives to another one, and not only a setting."""
+        declaration = get_declaration(self.record.resource_type)
+        if declaration and self.name in declaration.located_by:
+            return True  # These are its targets, such as the `Roles` of an inline policy.
+        prop = get_property(self.record.resource_type, self.path[:1])
+        return not self.path or prop.declaration.detachable or bool(extract_statements(self.after))
+
+
+class PutBackTracker:
+    """Tracks the put-backs on which the removals of one revert depend. A refused one counts as failed.
+
+    Attributes:
+        dependencies: By removal, its put-backs. Each is a logical id and a printed path.
+    """
+
+    def __init__(
+        self, context: ComparisonContext, items: _Items, refused: Iterable[RefusedResource] = ()
+    ) -> None:
+        self._context = context
+        unwritten = [(entry.logical_id, item) for entry in refused for item in entry.changes]
+        self._failed: set[tuple[str, Path]] = {(name, item.path_segments) for name, item in unwritten}
+        changes = [
+            _Change(record, item.path_segments, item.live, item.recorded)
+            for name, item in (*items, *unwritten)
+            if (record := context.siblings.get(name))
+        ]
+        changes = [change for change in changes if not is_tag_property(change.name)]
+        self.dependencies = {
+            change.key: self._find_replaced(change, changes) for change in changes if not change.restored
+        }
+
+    def record(self, logical_id: str, status: RevertStatus, remaining: Collection[Path]) -> None:
+        """Record a resource's result. A put-back has succeeded only if a read confirmed it."""
+        self._failed.update(
+            (name, path)
+            for put_backs in self.dependencies.values()
+            for name, path in put_backs
+            if name == logical_id and status is not RevertStatus.REVERTED
+            if not remaining or overlaps(path, remaining)
+        )
+
+    def find_blocked(self, logical_id: str) -> dict[Path, str]:
+        """Return a reason, by printed path, for each removal of a resource whose put-back has failed."""
+        return {
+            path: f"{format_path(path)} was kept, because it may replace {' and '.join(failed)}, which was "
+            "not put back. Fix that first, or select only this finding to remove it anyway"
+            for (name, path), put_backs in self.dependencies.items()
+            if name == logical_id
+            and (failed := [format_path((key[0], *key[1])) for key in put_backs if key in self._failed])
+        }
+
+    def _find_replaced(self, removal: _Change, changes: list[_Change]) -> list[tuple[str, Path]]:
+        removed = _list_effects(removal.before, removal.after)
+        candidates = [change for change in changes if change.restored & removed]
+        lists = [*self._iter_lists(removal)] if candidates else []
+        return [
+            change.key
+            for change in candidates
+            if _uses(change, removal)
+            or any(
+                change.name in names
+                if change.record is parent
+                else change.is_attachment and self._adds_to(change.record, parent, names)
+                for parent, names in lists
+            )
+        ]
+
+    def _iter_lists(self, removal: _Change) -> Iterator[tuple[ResourceState, Collection[str]]]:
+        """Yield the lists that lose something, by resource. A policy's principals lose its statements."""
+        record = removal.record
+        yield record, next((g for g in _list_alternatives(record) if removal.name in g), (removal.name,))
+        for parent in self._context.siblings.values() if extract_statements(removal.after) else ():
+            yield from ((parent, g) for g in _list_alternatives(parent) if self._adds_to(record, parent, g))
+
+    def _adds_to(self, sibling: ResourceState, parent: ResourceState, names: Collection[str]) -> bool:
+        """Return whether a resource is, or declares, an element of the parent's named lists or children."""
+        alone = replace(self._context, siblings={sibling.logical_id: sibling})
+        spec = find_parent_type(parent.resource_type)
+        collections = [
+            collection for collection in (spec.children if spec else ()) if collection.name in names
+        ]
+        matchers = (ChildMatcher(collection, parent, alone, alone.region) for collection in collections)
+        return any(matcher.find_missing([]) for matcher in matchers) or any(
+            list_owning_siblings(parent, alone, get_property(parent.resource_type, (name,)))
+            or any(refers_to(value, sibling) for value in list_or_empty(parent.properties.get(name)))
+            for name in names
+        )
+
+
+def _uses(change: _Change, removal: _Change) -> bool:
+    """Return whether a live value names the removed child, as a route names an added authorizer."""
+    is_named = len(removal.path) > 1 and str(removal.path[1]) in iter_strings(change.before)
+    return is_named and any(refers_to(value, removal.record) for value in change.record.properties.values())
+
+
+def _list_alternatives(record: ResourceState) -> tuple[tuple[str, ...], ...]:
+    declaration = get_declaration(record.resource_type)
+    return declaration.alternatives if declaration else ()
+
+
+def _list_effects(value: Any, other: Any) -> set[str]:
+    """Return the policy effects of what `value` has and `other` lacks. An unknown effect counts as both."""
+    if statements := extract_statements(value):
+        return {str(item.get("Effect")) for item in find_uncovered(statements, extract_statements(other))}
+    if value is ABSENT or (isinstance(value, list) and all(item in list_or_empty(other) for item in value)):
+        return set()
+    return {"Allow"} if _AWS_GRANT.match(str(value)) else {"Allow", "Deny"}

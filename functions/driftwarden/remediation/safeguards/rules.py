@@ -1,0 +1,333 @@
+"""Decide what a revert changes only if its path is selected, and what cannot be recovered afterwards.
+
+An intruder can imitate every marker here. That only keeps a finding out of a bulk revert; it never hides one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.elements import get_property, replace_element, unwrap_pair
+from driftwarden.compare.lossy_text import may_be_damaged
+from driftwarden.compare.severity.policies import extract_statements, is_allow
+from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, ResourceState, SecretText, SeverityLevel
+from driftwarden.core.property_paths import iter_strings, map_leaves, overlaps
+from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
+from driftwarden.remediation.safeguards.preconditions import list_data_losses
+from driftwarden.remediation.safeguards.snapshot_values import is_initial
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.resources.registry import find_recreation, get_declared_properties
+from driftwarden.resources.skipped import is_skipped
+from driftwarden.resources.spec.children import ChildCollection
+from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
+from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
+from driftwarden.scan.acceptances import list_acceptances
+from driftwarden.scan.custom_resources import CustomResources
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import MASK
+from driftwarden.secrets.references import REFERENCE_PATTERN
+
+_DENIAL: Final = re.compile(
+    r"""\b(?:RuleAction=deny$ | Action\.(?:Block|Captcha|Challenge)\b | ManagedRuleGroupStatement\.Name=
+    | ReservedConcurrentExecutions=0$ | (?:PermissionsBoundary|WebACLId)=. | GeoRestriction\.Locations=.
+    | PublicAccessBlockConfiguration\.\w+=true$ | FixedResponseConfig\.StatusCode=40[13]$)
+    | ^(?:ManagedPolicyArns|Groups)\b.*(?:Quarantine|Deny)""",
+    re.VERBOSE | re.IGNORECASE,
+)
+"""Matches the `path=value` of a field that blocks access without a visible policy statement."""
+_TOOL_MARKER: Final = re.compile(
+    r"""k8s\.(?:aws|io)/ | kubernetes\.io/ | karpenter\.sh/ | heritage=external-dns | crossplane
+    | terraform | pulumi | (?-i:\bDD_) | datadog | new[-_]?relic | dynatrace | autotag_ | custodian | \bc7n
+    | FMManaged | control-?tower | quick-?setup
+    | managed[-_ ]?by | do[-_ ]?not[-_ ]?(?:delete|remove|modify|edit)""",
+    re.VERBOSE | re.IGNORECASE,
+)
+_STATEMENT_IDENTITY: Final = ("Sid", "Action", "NotAction")
+_CUSTOMER_POLICY: Final = re.compile(r"arn:[^:]+:iam::\d{12}:policy/")
+
+
+@dataclass(frozen=True, slots=True)
+class Safeguard:
+    """Why a value is left out of a bulk revert, or "" to only warn, and the rated consequence."""
+
+    reason: str
+    level: SeverityLevel
+    consequence: str
+    reopens_access: bool = False
+
+
+_DENIES: Final = Safeguard(
+    "it denies access", SeverityLevel.HIGH, "access that it blocks is possible again", True
+)
+_REPLACES: Final = Safeguard(
+    "it may replace a declared resource that is missing",
+    SeverityLevel.HIGH,
+    "the stack may be left with neither it nor the declared resource",
+)
+_MARKED: Final = Safeguard(
+    "it is marked as another tool's", SeverityLevel.MEDIUM, "the tool that added it may fail or add it again"
+)
+_MANAGED: Final = Safeguard(
+    "an ignore rule leaves this path to a tool's role",
+    SeverityLevel.MEDIUM,
+    "the deployed value is restored, which may be older than the tool's last one",
+)
+_UNVERIFIED: Final = Safeguard(
+    "ownership could not be checked", SeverityLevel.MEDIUM, "another stack may declare it and stop working"
+)
+_ACCEPTED: Final = Safeguard(
+    "it was accepted with another value",
+    SeverityLevel.MEDIUM,
+    "the deployed value is restored, so the accepted change is undone too",
+)
+
+
+_GRANT: Final = Safeguard(
+    "its deletion may have been incident response",
+    SeverityLevel.HIGH,
+    "the access that it grants is possible again",
+    reopens_access=True,
+)
+_INITIAL: Final = Safeguard(
+    "no snapshot has the earlier value",
+    SeverityLevel.MEDIUM,
+    "AWS's initial value is written, which may not be the value from before the change",
+)
+_DAMAGED: Final = Safeguard(
+    "its `?` may stand for a non-ASCII character that CloudFormation does not return",
+    SeverityLevel.MEDIUM,
+    "a `?` is written where your template may have a non-ASCII character",
+)
+
+
+class SafeguardFinder:
+    """Finds the safeguards for the differences of one resource."""
+
+    def __init__(
+        self, result: ResourceScanResult, scanner: ResourceScanner, deletions: DeletionChecker | None = None
+    ) -> None:
+        self._deletions = deletions or DeletionChecker(scanner)
+        self._custom_resources = CustomResources(scanner.context)
+        self._result = result
+        self._scanner = scanner
+        self._lacks_child: dict[ChildCollection, bool] = {}
+
+    def find(self, difference: Difference) -> Safeguard | None:
+        """Return the safeguard against taking away the live value, if any.
+
+        Reads what a scan may not have: an attached customer managed policy, and the siblings that declare
+        other elements of the same list.
+        """
+        return next(self._iter_safeguards(difference), None) if difference.path else None
+
+    def list_all(self, difference: Difference) -> list[Safeguard]:
+        """Return the result of `find`, and the safeguards against writing `difference.expected`."""
+        found = list(filter(None, [self.find(difference)]))
+        if self._undoes_accepted_change(difference):
+            found.append(_ACCEPTED)
+        if difference.trusted_roles:
+            found.append(_MANAGED)
+        if self._writes_damaged_text(difference):
+            found.append(_DAMAGED)
+        if _is_detached(difference) and _is_grant(self._result.record):
+            found.append(_GRANT)
+        if note := self._custom_resources.describe(self._result.record):
+            found.append(
+                Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deploy may be undone")
+            )
+        if difference.kind is Kind.UNDECLARED:
+            found += (
+                Safeguard("it loses data", SeverityLevel.HIGH, text)
+                for text in self.list_data_losses(difference)
+            )
+        if is_initial(difference):
+            # Blocking more, as Block Public Access does, is what a request for all removals is for.
+            before, after = (
+                [*_iter_fields(side, format_path(difference.path))]
+                for side in (difference.live, difference.expected)
+            )
+            found.append(replace(_INITIAL, reason="") if _loses(_DENIAL, after, before) else _INITIAL)
+        return found
+
+    def list_data_losses(self, difference: Difference) -> tuple[str, ...]:
+        """Return the data that writing `difference.expected` deletes, according to the type's declaration."""
+        record, live, path = self._result.record, self._result.live or {}, difference.path
+        after = replace_element(record.resource_type, live, path, difference.expected) if path else {}
+        return list_data_losses(
+            record, DesiredProperties(values=after, drifted=frozenset(map(str, path[:1]))), live
+        )
+
+    def _undoes_accepted_change(self, difference: Difference) -> bool:
+        """A plain revert of a cdkd stack writes the capture, which can be the accepted value."""
+        return any(
+            overlaps(difference.printed_path or difference.path, [item.path])
+            and unwrap_pair(item.value) != unwrap_pair(difference.expected)
+            for item in list_acceptances(self._scanner.state, self._result)
+        )
+
+    def _writes_damaged_text(self, difference: Difference) -> bool:
+        baseline = self._result.resolved_baseline
+        if not (baseline and self._result.record.has_lossy_text):
+            return False
+        # A secret does not come from the template, but the text around its reference does.
+        declared = map_leaves(
+            difference.expected, lambda v: baseline.originals.get(v, v) if isinstance(v, SecretText) else v
+        )
+        new_keys = difference.path if difference.live is ABSENT else ()
+        return may_be_damaged([*new_keys, declared], difference.live)
+
+    def _iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
+        name = ".".join(map(str, difference.path))
+        live, expected = ([*_iter_fields(side, name)] for side in (difference.live, difference.expected))
+        if _loses_denial(difference.live, difference.expected) or _loses(_DENIAL, live, expected):
+            yield _DENIES
+        # While a deployment may declare the value, the revert keeps it even if it is selected.
+        if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
+            yield _UNVERIFIED
+        if difference.kind is Kind.ADDITION:
+            yield from self._check_child(difference)
+        elif difference.expected is ABSENT:
+            yield from self._check_attachment(difference)
+        if difference.expected is ABSENT and self._replaces_deleted_target(difference):
+            yield _REPLACES
+        yield from self._check_declaration(difference)
+        if _loses(_TOOL_MARKER, live, expected):
+            yield _MARKED
+
+    def _check_declaration(self, difference: Difference) -> Iterator[Safeguard]:
+        resource_type, live = self._result.record.resource_type, self._result.live or {}
+        name = str(difference.path[0])
+        prop = get_declared_properties(resource_type).get(name)
+        if prop and isinstance(prop.warn, RevertWarning) and prop.warn.safeguard:
+            after = replace_element(resource_type, live, difference.path, difference.expected)
+            if prop.warn.is_triggered_by(after.get(name, ABSENT), live.get(name, ABSENT)):
+                reopens_access = prop.warn.safeguard != CARRIES_TRAFFIC
+                yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
+
+    def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
+        if (children := self._result.children) is None:
+            return
+        collection, context = children.additions[difference.path].collection, self._scanner.context
+        if _list_denials((self._result.live or {}).get("Policies")) and collection.name == "Members":
+            yield _DENIES  # A group's denials apply to its members.
+        if collection not in self._lacks_child:
+            listed = children.read.list_children(collection)
+            self._lacks_child[collection] = any(
+                ChildMatcher(collection, self._result.record, resources, context.region).find_missing(listed)
+                for resources in (context, context.other_stacks)
+            )
+        if self._lacks_child[collection]:
+            yield _REPLACES
+        if not isinstance(collection.removal, str) and not collection.removal.in_bulk:
+            reason = "it may carry traffic or cannot be recreated identically"
+            yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
+
+    def _check_attachment(self, difference: Difference) -> Iterator[Safeguard]:
+        record, live, context = self._result.record, self._result.live or {}, self._scanner.context
+        prop = get_property(record.resource_type, (difference.parent or difference).path)
+        if prop.pattern in prop.rules.detachable and _list_denials(live.get("PolicyDocument")):
+            yield _DENIES  # The resource is the policy, and the element is a principal.
+        if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
+            yield from self._check_managed_policy(difference.live)
+        # An inline policy can replace a managed one, and the reverse.
+        shared = [prop, *list_shared_lists(record)] if prop.pattern in prop.rules.owned_by else []
+        owners = (sibling for other in shared for sibling in list_owning_siblings(record, context, other))
+        if any(self._deletions.is_deleted(s.logical_id) for s in owners if not is_skipped(s.resource_type)):
+            yield _REPLACES
+
+    def _replaces_deleted_target(self, difference: Difference) -> bool:
+        """Return whether a related value is not restored, because it names a deleted resource."""
+        record = self._result.record
+        shared = {prop.name for prop in list_shared_lists(record)}
+        name = difference.path[0]
+        related = {name, *shared} if name in shared or difference.kind is Kind.ADDITION else {name}
+        return any(
+            self._deletions.find_refusal(record, other)
+            for other in self._result.differences
+            if other.path[0] in related and other.revertible
+        )
+
+    def _check_managed_policy(self, arn: str) -> Iterator[Safeguard]:
+        try:
+            iam = self._scanner.access.clients.retrying_client("iam")
+            version = iam.get_policy(PolicyArn=arn)["Policy"]["DefaultVersionId"]
+            document = iam.get_policy_version(PolicyArn=arn, VersionId=version)["PolicyVersion"]["Document"]
+        except (BotoCoreError, ClientError):
+            # The error names the caller, so it would differ between the planner's and the executor's plan.
+            reason = "it may deny access; iam:GetPolicy or iam:GetPolicyVersion failed"
+            yield Safeguard(reason, SeverityLevel.MEDIUM, "any denial in the policy no longer applies")
+        else:
+            if _list_denials(document):
+                yield _DENIES
+
+
+def loses_masked_value(result: ResourceScanResult, difference: Difference, written: Any) -> bool:
+    """Return whether a live value that the plan masks is neither in `written` nor a referenced secret."""
+    finding = result.redact(difference)
+    shown = {*iter_strings(finding.live)}
+    if not any(MASK in text for text in shown):
+        return False
+    referenced = result.resolved_baseline.originals if result.resolved_baseline else {}
+    return bool(
+        {*iter_strings(difference.live)} - {"", *shown, *finding.path, *iter_strings(written), *referenced}
+    )
+
+
+def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
+    """Return whether the revert writes a masked or referenced secret that the resource does not have."""
+    shown = {*iter_strings(result.redact(difference).expected)}
+    new = {*iter_strings(difference.expected)} - {*shown, *iter_strings(difference.live), *difference.path}
+    return bool(new) and any(MASK in text or REFERENCE_PATTERN.search(text) for text in shown)
+
+
+def _is_detached(difference: Difference) -> bool:
+    """Return whether an attachment is gone from all its targets, or a policy from one of them."""
+    expected, live = difference.expected, difference.live
+    lost_target = isinstance(expected, list) and isinstance(live, list) and len(live) < len(expected)
+    return not difference.path or live == EMPTY_POLICY or (lost_target and len(difference.path) == 1)
+
+
+def _is_grant(record: ResourceState) -> bool:
+    recreation, statements = find_recreation(record.resource_type), extract_statements(record.baseline)
+    return bool(recreation and recreation.is_grant) and (not statements or any(map(is_allow, statements)))
+
+
+def _list_denials(value: Any) -> list[Mapping[str, Any]]:
+    return [statement for statement in extract_statements(value) if not is_allow(statement)]
+
+
+def _loses_denial(live: Any, expected: Any) -> bool:
+    """Return whether a denial was added. One with a declared denial's Sid or actions is an edit of that."""
+    before, after = _list_denials(live), _list_denials(expected)
+    return len(before) > len(after) or any(
+        not any(name in old and old[name] == new.get(name) for new in after for name in _STATEMENT_IDENTITY)
+        for old in before
+    )
+
+
+def _loses(pattern: re.Pattern[str], live: list[str], expected: list[str]) -> bool:
+    """Return whether fewer fields match afterwards. Restoring the value of a declared field loses none."""
+    before, after = (len(list(filter(pattern.search, fields))) for fields in (live, expected))
+    return after < before
+
+
+def _iter_fields(value: Any, name: str) -> Iterator[str]:
+    """Yield `path=value` for each leaf, without list indexes."""
+    if isinstance(value, Mapping) and value:
+        for key, item in value.items():
+            yield from _iter_fields(item, f"{name}.{key}")
+    elif isinstance(value, list):
+        for item in value:
+            yield from _iter_fields(item, name)
+    elif value is not ABSENT:
+        yield f"{name}={value}"

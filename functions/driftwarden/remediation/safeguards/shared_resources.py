@@ -1,0 +1,49 @@
+"""Conflicts over resources that several stacks declare, such as API Gateway account settings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.ownership import declares_value, find_duplicate_declarations
+from driftwarden.core.model import ForeignResource, Properties, ResourceState
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.desired import DesiredProperties
+
+
+def find_conflicts(
+    record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
+) -> dict[str, tuple[RefusalKind, str]]:
+    """Return a refusal for each top-level property whose live value another stack declares."""
+    differ = ResourceDiffer.from_record(record, live, context)
+    return {
+        name: (
+            RefusalKind.REFUSED,
+            f"conflict: stack {other.stack.name} declares the live value of {name} for the same resource "
+            f"({other.logical_id}); declare it in only one stack, or with the same value in both",
+        )
+        for other, name in _iter_disagreements(differ, desired)
+        if declares_value(differ, other, name, live)
+    }
+
+
+def list_conflict_warnings(
+    record: ResourceState, desired: DesiredProperties, context: ComparisonContext
+) -> list[str]:
+    """Return a warning for each value to write that another stack declares differently."""
+    differ = ResourceDiffer.from_record(record, desired.values, context)
+    return [
+        f"stack {other.stack.name} records another value of {name} for the same resource "
+        f"({other.logical_id}): that stack stays drifted after this revert"
+        for other, name in _iter_disagreements(differ, desired)
+    ]
+
+
+def _iter_disagreements(
+    differ: ResourceDiffer, desired: DesiredProperties
+) -> Iterator[tuple[ForeignResource, str]]:
+    for other in find_duplicate_declarations(differ):
+        for name in sorted(desired.drifted & other.properties.keys()):
+            if not declares_value(differ, other, name, desired.values):
+                yield other, name

@@ -1,0 +1,183 @@
+"""Limit what a snapshot can make a revert write. Scanners write snapshots, so their content is untrusted.
+
+A difference comes from the snapshot if the comparison without the snapshot lacks it, whatever its `source`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import zip_longest
+from typing import Any, Final
+
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.elements import (
+    get_element,
+    get_property,
+    has_elements,
+    has_pairs,
+    replace_element,
+    unwrap_pair,
+)
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.stack_tags import add_stack_tags
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.truncate import format_excerpt
+from driftwarden.core.keyed_lists import get_element_name
+from driftwarden.core.model import ABSENT, UNKNOWN, Path
+from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
+from driftwarden.remediation.write.update import is_unset
+from driftwarden.resources.scalars import parse_scalar
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import resolve_baseline
+from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
+
+SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, not from the template"
+
+
+def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
+    """Return whether undoing a difference relies on the snapshot."""
+    expected = ABSENT if is_initial(difference) or not difference.path else difference.expected
+    return result.without_snapshot is not None and not any(
+        (own.path, own.expected) == (difference.path, expected)
+        and (own.kind is difference.kind or own.expected is not ABSENT)
+        and not own.suppression
+        for own in result.without_snapshot
+    )
+
+
+def is_initial(difference: Difference) -> bool:
+    """Return whether `choose_target` chose AWS's initial value, for lack of any other."""
+    is_undeclared = difference.kind is Kind.UNDECLARED and difference.source is Source.NONE
+    return is_undeclared and difference.expected is not ABSENT
+
+
+def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
+    """Return the value at a path that AWS sets when it creates the resource, or ABSENT if it is not known."""
+    record = result.record
+    for parent in (path[:length] for length in range(len(path), 0, -1)):
+        prop = get_property(record.resource_type, parent)
+        # The fields that a declared object omits need not start as they do without it.
+        is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
+        if is_omitted and prop.declaration.initial_value is not ABSENT:
+            initial = replace_value({}, parent, prop.get_default(resource=result.live))
+            value = get_element(record.resource_type, initial, path)
+            return ABSENT if UNKNOWN in iter_nodes(value) else value
+    return ABSENT
+
+
+def describe_earlier_value(result: ResourceScanResult, difference: Difference) -> str:
+    """Return the snapshot's value as redacted advice."""
+    finding = result.redact(replace(difference, revertible=False))  # Hides the hashes of secrets.
+    earlier = "absent" if finding.expected is ABSENT else format_excerpt(finding.expected)
+    return f"the scanner's snapshot says that {format_path(finding.path)} was {earlier}"
+
+
+def find_snapshot_refusal(
+    result: ResourceScanResult, scanner: ResourceScanner, difference: Difference
+) -> str:
+    """Return why a revert may not write `difference.expected`, with that value as advice, or "".
+
+    A snapshot may only say that an undeclared item was absent, or supply a boolean, a number or an enum value
+    for an undeclared field that has this type in the schema. It supplies no key and no part of a document.
+    It may also point to the initial value, which is known without it.
+    """
+    if not is_from_snapshot(result, difference):
+        return ""
+    own = [item for item in result.without_snapshot or () if overlaps(item.path, [difference.path])]
+    is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in own)
+    is_foreign = any(item.suppression for item in own)
+    is_initial_value = difference.expected == find_initial_value(result, difference.path)
+    claim = replace(difference, expected=ABSENT) if is_initial_value else difference
+    if not is_foreign and (
+        (is_extra and claim.expected is ABSENT) or _is_allowed_difference(result, scanner, claim)
+    ):
+        return ""
+    return (
+        f"{describe_earlier_value(result, difference)}, but a revert does not take that from a snapshot; "
+        "check the value and restore it by hand, declare it in the template, or accept the change"
+    )
+
+
+def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> bool:
+    record, live, name = result.record, result.live or {}, str(item.path[0])
+    prop = get_root_context(record.resource_type).get_child(name)
+    # The scanned record adds what the template implies.
+    properties = {**record.properties, **scanner.state.records[record.logical_id].properties}
+    record = replace(record, properties=properties, observed=None)
+    tags = [(name, key) for key in record.stack_tags if prop.is_resource_tags]
+    record = replace(record, properties=add_stack_tags(record, tags))
+    template = resolve_baseline(record, scanner.state, scanner.resolver).values
+    declared = _select_fields([template], (name, *get_aliases(record.resource_type, name)))
+    written = replace_element(record.resource_type, live, item.path, item.expected)
+    return _is_allowed(prop, live.get(name, ABSENT), written.get(name, ABSENT), declared)
+
+
+def _is_allowed(prop: PropertyContext, live: Any, value: Any, declared: Sequence[Any]) -> bool:
+    """Return whether `value` may replace `live`. `declared` are the template's values that can apply here."""
+    if value == live or list(declared) == [value]:
+        return True
+    if is_unset(value):
+        return not declared and live is not ABSENT
+    if prop.free or is_policy(live) or (prop.is_document and not prop.is_resource_tags):
+        return False
+    if isinstance(value, Mapping):
+        old = live if isinstance(live, Mapping) else {}
+        return all(
+            _is_allowed(
+                prop.get_child(key),
+                old.get(key, ABSENT),
+                value.get(key, ABSENT),
+                _select_fields(declared, [key]),
+            )
+            for key in {*old, *value}
+        )
+    if isinstance(value, list):
+        return _is_allowed_list(prop, live if isinstance(live, list) else [], value, declared)
+    return not declared and (value in prop.shape.enum or _is_typed_scalar(value, prop.shape.json_types))
+
+
+def _is_allowed_list(
+    prop: PropertyContext, live: list[Any], value: list[Any], declared: Sequence[Any]
+) -> bool:
+    old, new = ([item for item in a if item not in b] for a, b in ((live, value), (value, live)))
+    if prop.shape.unordered or has_elements(prop):
+        old, new = (sorted(side, key=lambda item: get_element_name(item) or "") for side in (old, new))
+    elif len(live) == len(value):
+        old, new = live, value
+    elif (old and new) or [item for item in live if item in value] != [
+        item for item in value if item in live
+    ]:
+        return False  # The snapshot would choose the order.
+    elements = [item for side in declared for item in (side if isinstance(side, list) else [side])]
+    for before, after in zip_longest(old, new, fillvalue=ABSENT):
+        name = get_element_name(after if before is ABSENT else before)
+        candidates = [item for item in elements if get_element_name(item) in (None, name)]
+        # Attributes are strings even if they hold a boolean or a number.
+        is_scalar_attribute = (
+            prop.declared_kind is ComparisonKind.ATTRIBUTES
+            and name == get_element_name(after)
+            and all(_is_typed_scalar(unwrap_pair(side), ("boolean", "number")) for side in (before, after))
+        )
+        if not (
+            (is_scalar_attribute and not candidates) or _is_allowed(prop.element, before, after, candidates)
+        ):
+            return False
+    return True
+
+
+def _is_typed_scalar(value: Any, json_types: Sequence[str]) -> bool:
+    if isinstance(value, str):
+        value = parse_scalar(value, json_types)
+    if isinstance(value, bool):
+        return "boolean" in json_types
+    return isinstance(value, int | float) and ("integer" in json_types or "number" in json_types)
+
+
+def _select_fields(parents: Iterable[Any], names: Sequence[str]) -> list[Any]:
+    """Return the parents' fields with these names. A parent that is unknown or a text can declare any."""
+    fields = (get_ignoring_case(p, name) if isinstance(p, Mapping) else p for p in parents for name in names)
+    return [field for field in fields if field is not ABSENT]

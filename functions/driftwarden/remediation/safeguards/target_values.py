@@ -1,0 +1,63 @@
+"""Choose the value that a revert writes.
+
+That is the declared value, else the snapshot's within the limits of `snapshot_values.py`, else
+AWS's initial value. If a snapshot has an earlier value that may not be written, nothing is.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from driftwarden.compare.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.remediation.safeguards.snapshot_values import find_initial_value, find_snapshot_refusal
+from driftwarden.remediation.write.update import is_unset
+from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.hashing import is_hashed
+
+
+def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
+    """Return a difference with the value to write as `expected`. Check it with `find_snapshot_refusal`.
+
+    Its `source` is NONE for an initial value that no snapshot confirms. A change that only the snapshot shows
+    becomes revertible if the value may be written.
+    """
+    if item.kind is not Kind.UNDECLARED or result.live is None:
+        return item
+    if not item.revertible:
+        return _make_revertible(result, scanner, item)
+    resource_type, earlier = result.record.resource_type, result.live
+    if get_element(resource_type, earlier, item.path) != item.live:
+        return item  # Other resources declare the rest of the value.
+    for change in result.snapshot_changes:
+        if overlaps(change.path, [item.path]):
+            earlier = replace_element(resource_type, earlier, change.path, change.expected)
+    value = get_element(resource_type, earlier, item.path)
+    if value == item.live:
+        initial = find_initial_value(result, item.path) if item.expected is ABSENT else ABSENT
+        return item if initial in (ABSENT, value) else replace(item, expected=initial, source=Source.NONE)
+    unset = get_property(resource_type, item.path).declaration.unconfigured_values
+    is_removed = is_unset(value) or value in (item.expected, *unset)
+    return item if is_removed else replace(item, expected=value, source=Source.SNAPSHOT)
+
+
+def has_replacement(target: Difference) -> bool:
+    """Return whether an undeclared value is overwritten with the result of `choose_target`, not removed."""
+    is_undeclared = target.kind is Kind.UNDECLARED and target.source in (Source.SNAPSHOT, Source.NONE)
+    return is_undeclared and not is_unset(target.expected)
+
+
+def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
+    if not result.may_restore(item):
+        return item
+    resource_type, parent = result.record.resource_type, item.path[:-1]
+    live = get_element(resource_type, result.live, item.path)
+    if live != item.live and not is_hashed(item.live):
+        return item  # Other resources declare a part of the value.
+    target = replace(item, live=live, revertible=True)
+    if has_elements(get_property(resource_type, parent)):
+        target = replace(target, parent=Difference(path=parent, live=get_value(result.live, parent)))
+    return item if live == item.expected or find_snapshot_refusal(result, scanner, target) else target

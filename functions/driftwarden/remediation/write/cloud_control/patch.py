@@ -1,0 +1,196 @@
+"""Build the model that an update handler should receive, and the patch that produces it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from driftwarden.compare.elements import get_property
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.validation import ModelValidator
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import escape_pointer_token, get_value, replace_value
+from driftwarden.remediation.write.cloud_control.write_only import ModelNotes, WriteOnlyRestorer
+from driftwarden.resources.registry import get_declared_properties, get_update_handler
+from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
+from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
+from driftwarden.resources.spec.update_handler import Model, UpdateHandler
+from driftwarden.secrets.placeholders import find_new_placeholder
+from driftwarden.secrets.resolve_baseline import unwrap_secrets
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Patch:
+    """A Cloud Control patch, or why there is none.
+
+    Attributes:
+        operations: The RFC 6902 operations. They contain plaintext secrets.
+        refused: Reason and manual step, by name, for each drifted property that cannot be sent.
+        warnings: What the patch sends in addition to the reverted values.
+    """
+
+    operations: Sequence[dict[str, Any]] = field(default=(), repr=False)
+    refused: Mapping[str, str] = field(default_factory=dict)
+    warnings: tuple[str, ...] = ()
+
+
+def build_patch(
+    record: ResourceState,
+    *,
+    template: Properties,
+    live: Properties,
+    desired: Properties,
+    drifted: Collection[str],
+    omitted: Collection[str] = (),
+    stored: Properties,
+) -> Patch:
+    """Build the patch that reverts the drifted properties. Sends no request.
+
+    Args:
+        record: The resource's state.
+        template: The declared properties, with references resolved and without unknown values.
+        live: The properties from the scan, which may have used the service's API.
+        desired: All properties as they should be, in the form of `live`.
+        drifted: Names of the top-level properties to revert.
+        omitted: Dotted paths of the dependent fields that the model must not have.
+        stored: The result of `GetResource`.
+    """
+    name = record.resource_type
+    schema = get_schema(name) or TypeSchema(name=name, root=Shape())
+    if not schema.updatable:
+        return Patch(refused=_refuse(drifted, f"Cloud Control has no update handler for {name}"))
+    handler = get_update_handler(name)
+    builder = _ModelBuilder(
+        record=record,
+        handler=handler,
+        restorer=WriteOnlyRestorer(record, schema, handler, template),
+        validator=ModelValidator(schema, handler, stored),
+        live=live,
+        desired=unwrap_secrets(desired),
+        stored=stored,
+        omitted=[tuple(path.split(".")) for path in omitted],
+    )
+    model, notes = builder.build(drifted)
+    problems = {**builder.validator.find_problems(model), **notes.unknown}
+    if blocking := [reason for top, reason in sorted(problems.items()) if top not in drifted]:
+        return Patch(refused=_refuse(drifted, f"Cloud Control sends all properties, and {blocking[0]}"))
+    if problems:
+        return Patch(refused={top: f"{reason}; {RESTORE_BY_HAND}" for top, reason in problems.items()})
+    # A drifted write-only value is in both models.
+    if model == builder.build(())[0] and not any(path[0] in drifted for path in schema.write_only):
+        return Patch(refused=_refuse(drifted, "Cloud Control cannot change this value"))
+    return Patch(operations=list(_iter_operations("", model, stored)), warnings=tuple(notes.warnings))
+
+
+def _refuse(names: Collection[str], reason: str) -> dict[str, str]:
+    return dict.fromkeys(sorted(names), f"{reason}; {RESTORE_BY_HAND}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class _ModelBuilder:
+    """Builds the model of one resource. See `build_patch` for the values."""
+
+    record: ResourceState
+    handler: UpdateHandler
+    restorer: WriteOnlyRestorer
+    validator: ModelValidator
+    live: Properties
+    desired: Properties
+    stored: Properties
+    omitted: Collection[SchemaPath]
+
+    def build(self, drifted: Collection[str]) -> tuple[Model, ModelNotes]:
+        """Return the stored model with these properties reverted, in the form that the handler accepts."""
+        model, notes = dict(self.stored), ModelNotes()
+        alternates = get_type_rules(self.record.resource_type).alternates
+        for name in sorted(drifted):
+            is_renamed = name not in model and alternates.get(name) in model
+            target = alternates[name] if is_renamed else name
+            model[target] = self._revert((name,), model.get(target, ABSENT), notes)
+        model = unwrap_secrets(model)  # Also copies the model and drops ABSENT values.
+        self.restorer.restore(model, {**self.live, **_select(self.desired, drifted)}, notes)
+        for path in self.omitted:
+            model = replace_value(model, path, ABSENT)
+        model = self.validator.convert_types(model)
+        for name in filter(is_tag_property, drifted):
+            self._keep_system_tags(model, name)
+        if self.handler.finalize_model:
+            self.handler.finalize_model(model, self.stored)
+        return self.validator.remove_rejected(model), notes
+
+    def _revert(self, path: SchemaPath, stored: Any, notes: ModelNotes) -> Any:
+        """Apply the difference between the live and the desired value to the stored one.
+
+        This keeps the fields that only Cloud Control returns.
+        """
+        desired, live = get_value(self.desired, path), get_value(self.live, path)
+        if desired == live:
+            return stored
+        if desired is ABSENT:
+            return self._reset(path, stored, notes)
+        if not all(isinstance(value, Mapping) for value in (desired, live, stored)):
+            return desired
+        changed = {
+            key: self._revert((*path, key), stored.get(key, ABSENT), notes) for key in {**live, **desired}
+        }
+        return {**stored, **changed}
+
+    def _reset(self, path: SchemaPath, stored: Any, notes: ModelNotes) -> Any:
+        """Return the default in place of a removed value, because many handlers keep what is omitted."""
+        default = next(filter(_is_known, self._iter_defaults(path)), ABSENT)
+        if default is ABSENT or stored in (ABSENT, default) or path in self.omitted:
+            return ABSENT
+        notes.warnings.append(f"{format_path(path)}: it is set to its default, {json.dumps(default)}")
+        return default
+
+    def _iter_defaults(self, path: SchemaPath) -> Iterator[Any]:
+        name, dotted = self.record.resource_type, ".".join(path)
+        prop = get_property(name, path)
+        yield self.handler.reset_values.get(dotted, ABSENT)
+        yield prop.get_default(get_value(self.desired, path[:-1]), self.desired)
+        if (declared := get_declared_properties(name).get(dotted)) and declared.writes:
+            yield declared.reset_value
+
+    def _keep_system_tags(self, model: Model, name: str) -> None:
+        """Keep the tags that AWS wrote. A handler would try to remove them, which AWS rejects."""
+        stored, tags = self.stored.get(name), model.get(name)
+        if isinstance(stored, Mapping) and isinstance(tags, dict | None):
+            if entries := {key: value for key, value in stored.items() if self._is_system_key(key)}:
+                model[name] = entries | (tags or {})
+        elif isinstance(stored, list) and isinstance(tags, list | None):
+            keys = [get_value(tag, ("Key",)) for tag in tags or ()]
+            others = ((tag, get_value(tag, ("Key",))) for tag in stored)
+            if system := [tag for tag, key in others if key not in keys and self._is_system_key(key)]:
+                model[name] = [*system, *(tags or ())]
+
+    def _is_system_key(self, key: Any) -> bool:
+        return isinstance(key, str) and is_aws_managed_tag(key, self.record)
+
+
+def _select(properties: Properties, names: Collection[str]) -> dict[str, Any]:
+    return {name: properties.get(name, ABSENT) for name in names}
+
+
+def _is_known(default: Any) -> bool:
+    return default not in (ABSENT, None) and find_new_placeholder(default, ABSENT) is None
+
+
+def _iter_operations(pointer: str, value: Any, stored: Any) -> Iterator[dict[str, Any]]:
+    """Yield the operations that change `stored` into `value`. Lists are replaced whole.
+
+    `add` also replaces a value (RFC 6902, section 4.1), and is the only way to set a write-only one.
+    """
+    if value == stored:
+        return
+    if value is ABSENT:
+        yield {"op": "remove", "path": pointer}
+    elif isinstance(value, Mapping) and isinstance(stored, Mapping) and (stored or not pointer):
+        for key in sorted({*value, *stored}):
+            inner = f"{pointer}/{escape_pointer_token(key)}"
+            yield from _iter_operations(inner, value.get(key, ABSENT), stored.get(key, ABSENT))
+    else:
+        yield {"op": "add", "path": pointer, "value": value}

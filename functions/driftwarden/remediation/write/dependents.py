@@ -1,0 +1,122 @@
+"""Apply a type's dependencies: the fields that must change together with the reverted ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.remediation.model.plan import PlanItem
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.scope import format_unplanned
+from driftwarden.remediation.write.update import is_unset
+from driftwarden.resources.registry import get_declaration
+from driftwarden.resources.spec.dependencies import Dependency
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Dependent:
+    """A change that the reverted values cause. Its values are not redacted.
+
+    Attributes:
+        causes: Paths of the reverted values that cause it.
+        value: The new value, ABSENT, or UNKNOWN if AWS chooses it.
+    """
+
+    path: Path
+    causes: tuple[Path, ...] = field(repr=False)
+    live: Any = field(repr=False)
+    value: Any = field(repr=False)
+    reason: str
+
+
+@dataclass(slots=True)
+class CompleteUpdate:
+    """A revert together with its dependent changes.
+
+    Attributes:
+        desired: The properties to write. A value that AWS chooses is still the live one.
+        dependents: The changes that the revert did not already contain.
+        omitted: Dotted paths of the changed fields that service requests must leave out.
+    """
+
+    desired: DesiredProperties
+    dependents: list[Dependent] = field(default_factory=list)
+    omitted: frozenset[str] = frozenset()
+
+    @property
+    def expected(self) -> Properties:
+        """The properties after the update, without the values that AWS chooses."""
+        values = self.desired.values
+        for dependent in self.dependents:
+            if dependent.value is UNKNOWN:
+                values = replace_value(values, dependent.path, ABSENT)
+        return values
+
+    def find_plan_mismatch(self, selected: Iterable[PlanItem]) -> str:
+        """Return why the selected items cannot be applied without a change that none of them shows, or ""."""
+        shown = {dependent.path for item in selected for dependent in item.dependents}
+        extra = sorted({format_path(dependent.path) for dependent in self.dependents} - shown)
+        return format_unplanned(extra) if extra else ""
+
+    def list_caused_by(self, path: Path) -> list[Dependent]:
+        """Return the dependent changes that the revert of one path causes."""
+        return [dependent for dependent in self.dependents if overlaps(path, dependent.causes)]
+
+
+def add_dependents(resource_type: str, desired: DesiredProperties, live: Properties) -> CompleteUpdate:
+    """Apply the type's dependencies in declaration order, so that one can cause a later one."""
+    update = CompleteUpdate(desired)
+    declaration = get_declaration(resource_type)
+    reverted = [
+        path
+        for name in sorted(desired.drifted)
+        for path in iter_differing_paths(live.get(name, ABSENT), desired.values.get(name, ABSENT), (name,))
+    ]
+    for dependency in declaration.dependencies if declaration else ():
+        causes = _find_causes(dependency, update, reverted, live)
+        if causes and dependency.is_triggered_by(update.desired.values, live):
+            for dotted in dependency.paths:
+                _apply(update, dependency, _split(dotted), causes, live)
+    return update
+
+
+def _find_causes(
+    dependency: Dependency, update: CompleteUpdate, reverted: list[Path], live: Properties
+) -> tuple[Path, ...]:
+    if not dependency.on:
+        return tuple(reverted)
+    changed = [
+        p for p in map(_split, dependency.on) if get_value(live, p) != get_value(update.desired.values, p)
+    ]
+    indirect = (cause for item in update.dependents if overlaps(item.path, changed) for cause in item.causes)
+    return (*(path for path in reverted if overlaps(path, changed)), *indirect)
+
+
+def _apply(
+    update: CompleteUpdate, dependency: Dependency, path: Path, causes: tuple[Path, ...], live: Properties
+) -> None:
+    desired = update.desired
+    value = dependency.value(desired.values) if callable(dependency.value) else dependency.value
+    before, planned = get_value(live, path), get_value(desired.values, path)
+    is_repeated = any(dependent.path == path for dependent in update.dependents)
+    if is_repeated or (planned != before and not is_unset(planned)):
+        return
+    if value is ABSENT or dependency.is_automatic:
+        update.omitted |= {".".join(map(str, path))}
+    # A field that is not set conflicts with nothing.
+    if planned == value or is_unset(planned):
+        return
+    update.dependents.append(
+        Dependent(path=path, causes=causes, live=before, value=value, reason=dependency.reason)
+    )
+    if value is not UNKNOWN:
+        values = replace_value(desired.values, path, value)
+        update.desired = replace(desired, values=values, drifted=desired.drifted | {str(path[0])})
+
+
+def _split(dotted: str) -> Path:
+    return tuple(dotted.split("."))

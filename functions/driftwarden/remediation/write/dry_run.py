@@ -1,0 +1,116 @@
+"""Run a resource's writers without sending, to learn what a revert would request and what would stop it."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable, Collection
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple, TypeAlias
+
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.errors import ReadError, UpdateFailed, UpdateNotSupported
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.write.dependents import add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.remediation.write.writes import apply_update
+from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
+from driftwarden.scan.read.prefetch_cache import PrefetchCache
+from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.secrets import ResolvedBaseline, redact_request_values
+from driftwarden.secrets.resolve_baseline import unwrap_secrets
+
+Blocker: TypeAlias = tuple[RefusalKind, str]
+AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], str]
+"""Given a finished dry run and a redactor, returns why IAM will deny it, or "". It can add warnings."""
+
+
+class DryRun(NamedTuple):
+    """The redacted result of a dry run. It has no request parameters, because they can contain secrets."""
+
+    operations: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
+    blocker: Blocker | None = None
+
+
+class DryRunner:
+    """Runs the writers of one scanned resource. Each of their reads is sent once, as the scanner."""
+
+    def __init__(self, result: ResourceScanResult, check_access: AccessCheck | None = None) -> None:
+        if result.read_context is None or result.resolved_baseline is None:
+            raise ValueError("the resource was not read")
+        self._baseline = result.resolved_baseline
+        self._live = result.live or {}
+        self._check_access = check_access
+        self._read = copy.copy(result.read_context)
+        self._read.prefetch_cache = PrefetchCache({})
+        self._read.prefetch_cache.invalidate()  # From now on it serves the direct responses.
+
+    def run(self, desired: DesiredProperties) -> DryRun:
+        """Run the update that writes the drifted properties and their dependents."""
+        complete = add_dependents(self._read.record.resource_type, desired, self._live)
+        update = UpdateContext(
+            self._read,
+            clients=None,
+            desired=unwrap_secrets(complete.desired.values),
+            live=self._live,
+            drifted=complete.desired.drifted,
+            omitted=complete.omitted,
+        )
+        return self.run_writer(update, apply_update)
+
+    def run_writer(self, update: UpdateContext, write: Callable[[UpdateContext], None]) -> DryRun:
+        """Run any writer on an update without clients."""
+        redact = partial(redact_update_text, update=update, baseline=self._baseline)
+        try:
+            write(update)
+        except UpdateFailed as error:
+            is_unsupported = isinstance(error, UpdateNotSupported)
+            kind = RefusalKind.UPDATE_NOT_SUPPORTED if is_unsupported else RefusalKind.REFUSED
+            return DryRun(blocker=(kind, redact(str(error))))
+        except (ReadError, NotAddressableError, ResourceDeletedError) as error:
+            reason = redact(str(error)).rstrip(".") or "the resource was deleted"
+            return DryRun(blocker=(RefusalKind.REFUSED, f"the update could not be checked: {reason}"))
+        if update.withheld:
+            return DryRun(blocker=(RefusalKind.UNRESOLVABLE, redact(min(update.withheld.values()))))
+        if not update.requests:
+            reason = f"no request can make this change; {RESTORE_BY_HAND}"
+            return DryRun(blocker=(RefusalKind.UPDATE_NOT_SUPPORTED, reason))
+        if self._check_access and (denial := self._check_access(update, redact)):
+            return DryRun(blocker=(RefusalKind.REFUSED, denial))
+        operations = dict.fromkeys(request.operation for request in update.requests)
+        return DryRun(tuple(operations), tuple(map(self._baseline.redactor.redact_text, update.warnings)))
+
+    def find_blockers(self, desired: DesiredProperties) -> dict[str, Blocker]:
+        """Return, by name, the drifted properties that must be left out for the others to be written."""
+        if not desired.drifted or not self.run(desired).blocker:
+            return {}
+        blockers = dict.fromkeys(sorted(desired.drifted), (RefusalKind.REFUSED, ""))
+        # The second pass admits the properties that are valid only together with a later one.
+        for name in [*blockers] * 2:
+            if name in blockers:
+                trial = self.run(exclude_properties(desired, blockers.keys() - {name}, self._live))
+                if trial.blocker:
+                    blockers[name] = trial.blocker
+                else:
+                    del blockers[name]
+        return blockers
+
+
+def exclude_properties(
+    desired: DesiredProperties, names: Collection[str], live: Properties
+) -> DesiredProperties:
+    """Return a copy of `desired` in which the named properties keep their live values."""
+    kept = {name: live.get(name, ABSENT) for name in desired.drifted if name in names}
+    values = {name: value for name, value in (desired.values | kept).items() if value is not ABSENT}
+    return replace(desired, values=values, drifted=desired.drifted - kept.keys())
+
+
+def redact_update_text(text: str, update: UpdateContext, baseline: ResolvedBaseline) -> str:
+    """Return a message without the sensitive values of an update, which a writer or AWS may echo."""
+    # A Cloud Control patch also has the template's write-only values.
+    for values in (update.desired, update.live, baseline.template_values):
+        text = redact_request_values(text, values, update.record, baseline)
+    return baseline.redactor.redact_text(text)

@@ -1,0 +1,33 @@
+"""Build the parameters of update requests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import replace_value
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.resources.spec.converters import Converter
+
+
+def build_request(
+    update: UpdateContext, operation: str, params: Any, values: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Merge `values`, keyed by dotted path, into the `params` that identify the resource.
+
+    Raises:
+        UpdateFailed: `params` is ABSENT because the state lacks an identifier.
+    """
+    if params is ABSENT:
+        raise UpdateFailed(f"the declaration of {update.record.logical_id} lacks a parameter for {operation}")
+    request = dict(params)
+    for path, value in values.items():
+        request = replace_value(request, tuple(path.split(".")), value)
+    return request
+
+
+def serialize_value(convert: Callable[[Any], Any], value: Any) -> Any:
+    """Convert a property value to its request form, using a function or a two-way converter."""
+    return convert.write(value) if isinstance(convert, Converter) else convert(value)

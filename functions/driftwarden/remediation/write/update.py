@@ -1,0 +1,382 @@
+"""The context of one resource update. Every write to a live resource goes through it."""
+
+from __future__ import annotations
+
+import copy
+import time
+import uuid
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from botocore import xform_name
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+from botocore.utils import ArgumentGenerator
+from botocore.validate import ParamValidator
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import get_error_code
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.core.errors import StateError, UpdateFailed, UpdateNotSupported, UpdateWithheld
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.keyed_lists import index_by
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.remediation.write.cloud_control.patch import build_patch
+from driftwarden.remediation.write.desired import format_placeholder_refusal
+from driftwarden.remediation.write.write_errors import (
+    RETRYABLE_CODES,
+    build_update_error,
+    build_validation_error,
+    check_failed_entries,
+)
+from driftwarden.resources.scalars import convert_scalars
+from driftwarden.resources.spec.converters import tag_map
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
+from driftwarden.resources.spec.tags import is_aws_managed_tag
+from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ListWrite, ResourceType, Write
+from driftwarden.scan.read.context import ReadContext
+from driftwarden.scan.read.engine import refresh_main_response
+from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RevertTimeouts:
+    """Delay schedules of a revert, in seconds.
+
+    Attributes:
+        retry_delays: Before each retry of a throttled or conflicting request.
+        poll_delays: Between reads of a resource that is being updated.
+        verify_delays: Before each read after the write. Some services are eventually consistent.
+    """
+
+    retry_delays: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
+    poll_delays: tuple[float, ...] = (1, 2, 3, 5, *([10.0] * 120))
+    verify_delays: tuple[float, ...] = (0, 1, 2, 4, 8)
+
+
+@dataclass(frozen=True, slots=True)
+class WriteRequest:
+    """One write of an update, and the IAM action that authorizes it. `params` contain plaintext secrets."""
+
+    operation: str
+    action: str
+    params: Mapping[str, Any] = field(repr=False)
+
+
+class UpdateContext:
+    """The values and API access for updating one resource.
+
+    Without `clients` it is a dry run: reads are sent, writes are validated and recorded, and nothing waits.
+
+    Attributes:
+        desired: All desired properties. Contains plaintext secrets: use it only in requests.
+        live: All live properties.
+        drifted: Names of the top-level properties to write.
+        omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
+        independent: Names of the lists that are still written after another write has failed.
+        withheld: Reason, by name, for each property skipped because it contains a mask or reference.
+        requests: The writes so far. Copies share the list.
+        warnings: What the requests do besides reverting. Copies share the list.
+        has_timed_out: Whether AWS was still applying a request when a wait ended.
+    """
+
+    def __init__(  # noqa: PLR0913 - all but one are keywords
+        self,
+        read_context: ReadContext,
+        *,
+        clients: Clients | None,
+        desired: Properties,
+        live: Properties,
+        drifted: frozenset[str],
+        omitted: frozenset[str] = frozenset(),
+        independent: frozenset[str] = frozenset(),
+        timeouts: RevertTimeouts | None = None,
+        pause: Callable[[float], None] = time.sleep,
+        check_stack: Callable[[], None] = lambda: None,
+    ) -> None:
+        self.read_context = read_context
+        self.record: ResourceState = read_context.record
+        self.id = read_context.id
+        self.parts = read_context.parts
+        self.region = read_context.region
+        self.live = live
+        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, read_context)
+        self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
+        for name in self.withheld.keys() - live.keys():
+            del self.desired[name]
+        self.drifted = drifted - self.withheld.keys()
+        self.omitted = omitted
+        self.independent = independent
+        self.spec = read_context.spec
+        self.requests: list[WriteRequest] = []
+        self.warnings: list[str] = []
+        self.has_timed_out = False
+        self._clients = clients
+        self._timeouts = timeouts or RevertTimeouts()
+        self._pause = pause
+        self._check_stack = check_stack
+        self._declared_operations = _index_operations(self.spec)
+        self._main_is_unread = False
+
+    def switch_declaration(self, spec: ResourceType) -> UpdateContext:
+        """Return a copy of a Cloud Control update that uses the service's API, as declared in `spec`.
+
+        The main call of `spec` is sent on first use.
+        """
+        source, other = self.read_context, copy.copy(self)
+        service_id = self.fill(spec.update_handler.service_id)
+        record = self.record if service_id is ABSENT else replace(self.record, physical_id=service_id)
+        other.spec = spec
+        other.read_context = ReadContext(spec, record, source.access, source.siblings, source.properties)
+        other.read_context.prefetch_cache = source.prefetch_cache
+        other.id, other.parts = other.read_context.id, other.read_context.parts
+        other._declared_operations = _index_operations(spec)
+        other._main_is_unread = True
+        return other
+
+    def limit_to(self, names: frozenset[str]) -> UpdateContext:
+        """Return a copy that writes only the properties in `names`."""
+        other = copy.copy(self)
+        other.drifted = names
+        return other
+
+    @property
+    def account(self) -> str:
+        """The caller's AWS account id."""
+        return self.read_context.account
+
+    def get(self, path: str, default: Any = ABSENT) -> Any:
+        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
+        if path.startswith("main.") and self._main_is_unread:
+            self._main_is_unread = False
+            try:
+                refresh_main_response(self.read_context)
+            except (EmptyResponseError, NotAddressableError) as error:
+                raise UpdateFailed(f"cannot check that the update is safe: {error}") from error
+        return self.read_context.get(path, default)
+
+    def get_desired(self, path: str) -> Any:
+        """Return the desired value at a dotted path, or ABSENT."""
+        return get_path(self.desired, path)
+
+    def get_values(self, name: str, empty: Any = None) -> tuple[Any, Any]:
+        """Return the desired and live value of a top-level property, with `empty` for a falsy one."""
+        return self.desired.get(name) or empty, self.live.get(name) or empty
+
+    def is_unset(self, path: str) -> bool:
+        """Return whether the baseline leaves a dotted path unconfigured."""
+        return is_unset(self.get_desired(path))
+
+    def differs(self, path: str) -> bool:
+        """Return whether the property or nested field at a dotted path drifted and must be written."""
+        if path in self.omitted:
+            return False
+        top = path.partition(".")[0]
+        return top in self.drifted and (top == path or self.get_desired(path) != get_path(self.live, path))
+
+    def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
+        """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
+        desired, live = (
+            index_by(key, get_path(properties, path)) for properties in (self.desired, self.live)
+        )
+        changed = [entry for name, entry in desired.items() if live.get(name) != entry]
+        return changed, [entry for name, entry in live.items() if name not in desired]
+
+    def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
+        """Return the tags to set and the keys to remove, excluding tags written by AWS."""
+        desired, live = (
+            get_user_tags(properties.get(property_name), self.record)
+            for properties in (self.desired, self.live)
+        )
+        changed = {key: value for key, value in desired.items() if live.get(key) != value}
+        return changed, sorted(live.keys() - desired.keys())
+
+    def build_patch(self, stored: Properties) -> Sequence[Mapping[str, Any]]:
+        """Return the Cloud Control patch that reverts the drifted properties in the model `stored`.
+
+        Raises:
+            UpdateNotSupported: AWS would reject the resulting model, or it would lack a write-only value.
+        """
+        patch = build_patch(
+            self.record,
+            template=self.read_context.properties,
+            live=self.live,
+            desired=self.desired,
+            drifted=self.drifted,
+            omitted=self.omitted,
+            stored=stored,
+        )
+        if patch.refused:
+            raise UpdateNotSupported("; ".join(dict.fromkeys(patch.refused.values())))
+        self.warnings += patch.warnings
+        return patch.operations
+
+    def fill(self, template: Any, **extra: Any) -> Any:
+        """Replace the placeholders in a request template. Keyword arguments define additional ones."""
+        read_context = self.read_context
+        if extra:
+            read_context = copy.copy(read_context)
+            read_context.responses = {**self.read_context.responses, **extra}
+        return read_context.fill(template)
+
+    def call_read(
+        self, operation: str, params: Mapping[str, Any], *, not_configured_codes: tuple[str, ...] = ()
+    ) -> Any:
+        """Call a declared read operation. Return its response, or ABSENT on a listed error code."""
+        return self.read_context.call(operation, params, not_configured_codes=not_configured_codes)
+
+    def call(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        already_applied_codes: tuple[str, ...] = (),
+        region: str = "",
+    ) -> Any:
+        """Call a declared write operation, retrying only on retryable error codes.
+
+        Returns:
+            The response, or ABSENT on a listed error code that means the change is already applied. A dry
+            run returns placeholders in the shape of the response, from which later requests can be built.
+
+        Raises:
+            UpdateWithheld: The request contains a mask or reference that is not in the live value. Nothing
+                was sent.
+            UpdateFailed: The request failed, or was not sent because an earlier wait timed out.
+        """
+        service, action = self._declared_operations[operation]
+        placeholder = find_request_placeholder(params, (self.live, *self.read_context.responses.values()))
+        if placeholder is not None:
+            raise UpdateWithheld(
+                f"{service}:{operation} was not sent: "
+                f"{format_path(placeholder.path)} would hold {placeholder.kind} instead "
+                "of the value"
+            )
+        if self.has_timed_out:
+            raise UpdateFailed(
+                f"{service}:{operation} was not sent, because {self.id} was still being updated when the "
+                "wait timed out; revert again when AWS has finished"
+            )
+        if self._clients is None:
+            return self._simulate(operation, params)
+        client = self._clients.single_attempt_client(service, region or self.region)
+        params = convert_scalars(client.meta.service_model.operation_model(operation).input_shape, params)
+        retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
+        delays = iter(self._timeouts.retry_delays)
+        while True:
+            self.read_context.access.wait_for_quota(service, operation, region or self.region)
+            self._require_unchanged_stack(f"{service}:{operation}")
+            self.requests.append(WriteRequest(operation, action, params))
+            try:
+                return check_failed_entries(
+                    getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
+                )
+            except ClientError as error:
+                code = get_error_code(error)
+                if code in already_applied_codes:
+                    return ABSENT
+                pause = next(delays, None) if code in retryable else None
+                if pause is None:
+                    raise build_update_error(error, f"{service}:{operation}", code, action) from error
+                self._pause(pause)
+            except ParamValidationError as error:
+                raise build_validation_error(f"{service}:{operation}") from error
+            except BotoCoreError as error:
+                raise UpdateFailed(
+                    f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
+                    "have taken effect"
+                ) from error
+
+    def _simulate(self, operation: str, params: Mapping[str, Any]) -> Any:
+        service, action = self._declared_operations[operation]
+        api = self.read_context.access.clients.retrying_client(service, self.region).meta.service_model
+        if operation not in api.operation_names:
+            raise UpdateFailed(f"the installed botocore does not know {service}:{operation}; upgrade it")
+        model = api.operation_model(operation)
+        tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
+        params = convert_scalars(model.input_shape, {**tokens, **params})
+        if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
+            raise build_validation_error(f"{service}:{operation}")
+        self.requests.append(WriteRequest(operation, action, params))
+        generator = ArgumentGenerator(use_member_names=True)
+        return generator.generate_skeleton(model.output_shape) if model.output_shape else {}
+
+    def _require_unchanged_stack(self, operation: str) -> None:
+        try:
+            self._check_stack()
+        except StateError as error:
+            raise UpdateFailed(f"{operation} was not sent: {error}") from error
+
+    def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
+        """Poll the type's main call until the condition is true. Times out like `poll`."""
+
+        def refresh_and_check() -> bool:
+            refresh_main_response(self.read_context)
+            return condition(self)
+
+        self.poll(refresh_and_check)
+
+    def poll(self, condition: Callable[[], bool]) -> bool:
+        """Call `condition` until it returns true. Return False on timeout, and in a dry run.
+
+        A timeout is a failure only if another request must follow, so it is `call` that raises.
+        """
+        if self._clients is None:
+            return False
+        for pause in () if self.has_timed_out else self._timeouts.poll_delays:
+            if condition():
+                return True
+            self._pause(pause)
+        self.has_timed_out = True
+        return False
+
+
+def _find_withheld(
+    desired: Properties, live: Properties, drifted: frozenset[str], read_context: ReadContext
+) -> dict[str, str]:
+    """Return the reason, by name, for each drifted property that contains a mask or reference."""
+    alternates = get_type_rules(read_context.record.resource_type).alternates
+    reasons: dict[str, str] = {}
+    for name in sorted(drifted & desired.keys()):
+        live_value = live.get(name, live.get(alternates.get(name, ""), ABSENT))
+        placeholder = find_new_placeholder(desired[name], live_value)
+        if placeholder is not None:
+            reasons[name] = format_placeholder_refusal(name, placeholder)
+    return reasons
+
+
+def is_unset(value: Any) -> bool:
+    """Return whether a value is absent, null or empty."""
+    return value is ABSENT or value is None or value in ("", [], {})
+
+
+def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
+    """Convert a tag list or map to a dict, excluding tags written by AWS."""
+    pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
+    return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key, record)}
+
+
+def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
+    """Map each write operation of a type to (service, IAM action)."""
+    operations: dict[str, tuple[str, str]] = {}
+    for write in spec.all_writes:
+        for call in list_write_operations(write):
+            service = call.service or spec.service
+            operations[call.operation] = service, call.action or get_iam_action(service, call.operation)
+    return operations
+
+
+def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
+    """Return one `Write` for each API operation that a write declaration may call."""
+    if isinstance(write, CustomWrite):
+        return tuple(Write(call) if isinstance(call, str) else call for call in write.calls)
+    if isinstance(write, Write):
+        return (write,)
+    if isinstance(write, ListWrite):
+        return tuple(Write(operation) for operation in dict.fromkeys((write.add, write.remove)) if operation)
+    actions = write.actions or ("", "")
+    return tuple(
+        Write(operation, action=action)
+        for operation, action in zip((write.untag, write.tag), (actions[1], actions[0]), strict=True)
+    )
