@@ -19,7 +19,7 @@ from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.storage.keys import build_fleet_key
-from driftwarden.scan.rule_changes import RuleChangeRecorder
+from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import open_control_store
 from runtime.function import logger, redactor
 

@@ -27,8 +27,8 @@ from driftwarden.fleet.report import StackRow, mark_not_scanned
 from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.event_sources import get_source_region, is_global_source
-from driftwarden.scan.marks import RegionMarks
+from driftwarden.scan.cloudtrail.event_sources import get_source_region, is_global_source
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from runtime.function import logger
 from runtime.scan_event import is_scheduled_request
 

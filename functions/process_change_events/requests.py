@@ -9,11 +9,11 @@ from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
-from driftwarden.scan.attribution.events import ResourceWrite
-from driftwarden.scan.change_events.matching import KnownPrincipals, match_writes
-from driftwarden.scan.change_events.queue import POSTPONED_KEY
-from driftwarden.scan.change_events.resource_index import ResourceIndex
-from driftwarden.scan.event_sources import is_global_source
+from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
+from driftwarden.scan.cloudtrail.change_events.matching import KnownPrincipals, match_writes
+from driftwarden.scan.cloudtrail.change_events.queue import POSTPONED_KEY
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
+from driftwarden.scan.cloudtrail.event_sources import is_global_source
 from runtime.function import logger
 from runtime.scan_event import ScanEvent
 

@@ -10,7 +10,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.fleet.inventory import build_scan_request
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, parse_stack_key
-from driftwarden.scan.change_events.resource_index import ResourceIndex, parse_resource_index
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, parse_resource_index
 from process_change_events.environment import ChangeEventEnvironment
 from runtime.inventory_cache import load_cached_inventory
 

@@ -8,7 +8,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.errors import StackNotWatched, UsageError
 from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
 from driftwarden.fleet.settings import ScannerSettings
-from driftwarden.scan.attribution.events import ResourceWrite, WriteEvent
+from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite, WriteEvent
 from runtime.function import ScannerEnvironment, format_validation_error
 
 _MANUAL_FIELDS = ("stack", "region", "account", "source", "fleet")

@@ -11,7 +11,7 @@ from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model import DeletedResource, ResourceState, StackState
 from driftwarden.findings.evidence import ScanInputs
 from driftwarden.findings.model import TrackedFinding
-from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
+from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter

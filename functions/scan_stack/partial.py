@@ -20,9 +20,9 @@ from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan.attribution.events import ResourceWrite
-from driftwarden.scan.change_events.queue import POSTPONE_MINUTES, POSTPONED_KEY, send_to_queue
-from driftwarden.scan.marks import list_resource_marks
+from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
+from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES, POSTPONED_KEY, send_to_queue
+from driftwarden.scan.cloudtrail.marks import list_resource_marks
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext

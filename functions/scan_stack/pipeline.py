@@ -18,16 +18,16 @@ from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.attribution.confirmation import AuthorCache, AuthorFinder
-from driftwarden.scan.event_history import EventHistory
-from driftwarden.scan.marks import RegionMarks
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
+from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.snapshots.correct_values import omit_correct_values
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, scan_stacks
-from driftwarden.scan.withheld import acknowledge_withheld_reads
 from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
@@ -159,7 +159,10 @@ def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice
     if context.event.changes_queue is None or context.event.touched:
         return []
     # Imported lazily: most stacks are only scanned on a schedule.
-    from driftwarden.scan.change_events.resource_index import build_resource_index, save_resource_index
+    from driftwarden.scan.cloudtrail.change_events.resource_index import (
+        build_resource_index,
+        save_resource_index,
+    )
 
     index = build_resource_index(state, account=context.stack.account, scanner=context.invocation.function)
     try:

@@ -12,7 +12,7 @@ from driftwarden.core.rule_file import RuleFile
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.store import StoredRecord, load_history
 from driftwarden.reports.storage.keys import build_corrupt_prefix
-from driftwarden.scan.rule_changes import RuleChangeRecorder
+from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import ControlStore, open_control_store
 from runtime.function import log_error, redactor
 from scan_stack.context import ScanContext

@@ -14,8 +14,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import NO_OTHER_STACKS, SourceKind, StackRef
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.scan.jobs import select_resources
 from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource.jobs import select_resources
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings, create_resource_scanner
 from driftwarden.secrets import LiveResolver

@@ -143,7 +143,7 @@ class Region:
         self._writes: list[tuple[datetime, str]] = []
         for name, value in self._create_hub(emulator).items():
             patch.setenv(name, value)
-        patch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         for name in self.names:
             self._stacks.create_stack(
                 StackName=name, TemplateBody=build_template(name, 30), Capabilities=["CAPABILITY_IAM"]

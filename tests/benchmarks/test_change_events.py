@@ -20,8 +20,8 @@ from botocore.client import BaseClient
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.findings.schedule import SLOTS_PER_REGION
 from driftwarden.reports.storage.keys import build_resource_index_key
-from driftwarden.scan.change_events.queue import POSTPONE_MINUTES
-from driftwarden.scan.change_events.resource_index import build_resource_index
+from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
+from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE
 from infra.scanner.alert_queue import ALERT_WINDOW_SECONDS
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS

@@ -18,9 +18,9 @@ from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import html
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.evaluation import StackEvaluator
-from driftwarden.scan.event_history import EventHistory
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 from driftwarden.secrets.redact import Redactor

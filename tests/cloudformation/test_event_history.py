@@ -53,7 +53,7 @@ class Shop:
             return {"Events": [{"CloudTrailEvent": json.dumps(r)} for r in self.records], **self.response}
 
         patch.setattr(BaseClient, "_make_api_call", call)
-        patch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         for module in (*SCANNER_CLOCK_USERS, "tests.support.cloudformation"):
             patch.setattr(f"{module}.datetime", Clock)
         for module in ("store", "reader"):

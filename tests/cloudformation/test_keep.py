@@ -120,8 +120,8 @@ def shop(account: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> S
         return DeletedResource() if live is None else LiveResource(live)
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("driftwarden.scan.resource.run_read", read)
-    monkeypatch.setattr("driftwarden.scan.resource.find_parent_type", lambda _: None)
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.run_read", read)
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
     return shop
 
 
@@ -313,7 +313,7 @@ def test_unread_resource_does_not_look_as_if_it_had_no_edit(
         return LiveResource(shop.live["Jobs"])
 
     shop.deploy(queue("DelaySeconds: 5"), queue("DelaySeconds: 5", name="Mail"))
-    monkeypatch.setattr("driftwarden.scan.resource.run_read", read)
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.run_read", read)
     result = shop.run()
     assert (result.status, "Mail (AWS::SQS::Queue) was not fully compared" in result.err) == (1, True)
     shop.edit("Jobs", {"DelaySeconds": 9})

@@ -28,7 +28,7 @@ LAZY_MODULES: Final = {
     "driftwarden.resources.services.s3": "service modules are imported on first use",
     "driftwarden.reports.formats.csv": "one format is written",
     "driftwarden.compare.severity.classify": "clean resources need no severity",
-    "driftwarden.scan.change_events.resource_index": "most stacks are only scanned on a schedule",
+    "driftwarden.scan.cloudtrail.change_events.resource_index": "most stacks are only scanned on a schedule",
     "graphql": "few stacks have a GraphQL schema",
     "jinja2": "the page is rendered after the scan",
     "jsonata": "few resource types need their properties transformed",

@@ -77,7 +77,7 @@ class EventFleet(FleetHarness):
             )
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
-        monkeypatch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
     def _look_up(self, region: str, request: dict[str, Any]) -> dict[str, Any]:
         start = format_timestamp(request["StartTime"])
@@ -344,7 +344,9 @@ def test_region_is_scanned_fully_while_its_history_is_unreadable(
     fleet.is_endless = problem == "pages of writes"
     with monkeypatch.context() as patch:
         if problem == "in time":
-            patch.setattr("driftwarden.scan.event_history.time", SimpleNamespace(monotonic=lambda: math.inf))
+            patch.setattr(
+                "driftwarden.scan.cloudtrail.event_history.time", SimpleNamespace(monotonic=lambda: math.inf)
+            )
         (request,) = fleet.discover()
     assert "services" not in request
     assert problem in fleet.harness.report("fleets/shops/inventory.json")["marks"][0]["problem"]

@@ -158,7 +158,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
     def fail(*_: Any) -> None:
         raise ClientError({"Error": {"Code": code}}, "GetObject")
 
-    monkeypatch.setattr("driftwarden.scan.code.hash_asset", fail)
+    monkeypatch.setattr("driftwarden.scan.resource.code.hash_asset", fail)
 
 
 @pytest.mark.usefixtures("config_file_installation")
@@ -211,7 +211,7 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
         raise ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, "GetObject")
 
     release(harness, shop, "a")
-    monkeypatch.setattr("driftwarden.scan.code.hash_asset", deny)
+    monkeypatch.setattr("driftwarden.scan.resource.code.hash_asset", deny)
     report = shop.scan()
     assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)
 

@@ -22,8 +22,8 @@ def deploy(shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> Deploy:
     """Return a function that deploys one resource, captures `live`, and returns the next scan's changes."""
 
     def run(kind: str, template: Any, live: Any, *, capture: bool = True) -> dict[str, Any]:
-        monkeypatch.setattr("driftwarden.scan.resource.run_read", lambda _: LiveResource(live))
-        monkeypatch.setattr("driftwarden.scan.resource.find_parent_type", lambda _: None)
+        monkeypatch.setattr("driftwarden.scan.resource.scanner.run_read", lambda _: LiveResource(live))
+        monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
         row = {"resourceType": f"AWS::{kind}", "physicalId": "app", "properties": template}
         shop.rows.clear()
         shop.rows["App"] = row | ({"observedProperties": live} if capture else {})
@@ -127,7 +127,9 @@ def test_declared_property_removed_between_scans_stays_open_until_restored(
         assert deploy("DynamoDB::Table", template | tags(a=value), tags(a=value)).keys() == {
             "App.SSESpecification"
         }
-    monkeypatch.setattr("driftwarden.scan.resource.run_read", lambda _: LiveResource(live | tags(a="2")))
+    monkeypatch.setattr(
+        "driftwarden.scan.resource.scanner.run_read", lambda _: LiveResource(live | tags(a="2"))
+    )
     assert not get_changes(shop.scan())
     assert not deploy("DynamoDB::Table", template, live)
     assert not deploy("DynamoDB::Table", {}, {})

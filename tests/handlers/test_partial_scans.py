@@ -15,8 +15,8 @@ from botocore.client import BaseClient
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.scan.attribution.events import parse_write_event
-from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.lock import LockStatus

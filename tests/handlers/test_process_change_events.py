@@ -17,7 +17,7 @@ import process_change_events.routing
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
-from driftwarden.scan.change_events.resource_index import build_resource_index
+from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
 from process_change_events.handler import handler
 from process_change_events.requests import MAX_WRITES_PER_SCAN
 

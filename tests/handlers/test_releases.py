@@ -25,7 +25,7 @@ from driftwarden.fleet.report import FleetReport
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts
-from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket

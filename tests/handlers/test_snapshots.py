@@ -221,7 +221,7 @@ class TestUnavailableData:
         shop.scan()
         snapshot = shop.load_snapshot()["resources"]["Worker"]
         monkeypatch.setattr(
-            "driftwarden.scan.resource.run_read",
+            "driftwarden.scan.resource.scanner.run_read",
             lambda _: ReadFailure(reason="denied"),
         )
         assert shop.scan()["exitStatus"] == 2

@@ -14,7 +14,7 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import RevertStatus
-from driftwarden.scan.attribution.effects import rate_write
+from driftwarden.scan.cloudtrail.attribution.effects import rate_write
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state import StateStore
 from tests.lifecycle.additions import (

@@ -26,7 +26,8 @@ from driftwarden.remediation.write.dry_run import DryRun, DryRunner
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema
-from driftwarden.scan import jobs, resource
+from driftwarden.scan.resource import jobs
+from driftwarden.scan.resource import scanner as resource
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import ScanSettings
 from tests.lifecycle.conftest import BUCKET, KEY, REF, Sandbox

@@ -29,14 +29,14 @@ from driftwarden.findings.evidence import digest_live_value
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
-from driftwarden.scan.evaluation import StackEvaluator
-from driftwarden.scan.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.hashing import create_hasher
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import ResourceSnapshot
-from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.secrets import OfflineResolver
 
 SOURCES = ("cdkd", "cloudformation")
@@ -178,7 +178,7 @@ class WatchedResource(ScannerMemory):
             ),
         )
         with patch.multiple(
-            "driftwarden.scan.resource",
+            "driftwarden.scan.resource.scanner",
             run_read=lambda _: LiveResource(self.live),
             find_parent_type=lambda _: None,
             check_foreign_policies=lambda differences, *_: (differences, []),

@@ -23,8 +23,8 @@ from driftwarden.findings.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.event_history import EventHistory
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.secrets.redact import Redactor
 from runtime import function
 from scan_stack.comparison import Comparison

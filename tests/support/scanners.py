@@ -24,7 +24,7 @@ from driftwarden.core.model import (
 from driftwarden.core.rule_file import parse_rules
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, rescan_resource, scan_stacks
 from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.digests import digest_value
@@ -96,9 +96,9 @@ def scan_offline(
     clients = Clients(region=REF.region)
     clients.__dict__["account_id"] = "111122223333"
     with (
-        patch("driftwarden.scan.resource.run_read", lambda read: reads[read.record.logical_id]),
-        patch("driftwarden.scan.resource.find_parent_type", return_value=None),
-        patch("driftwarden.scan.jobs.plan_batch_requests", return_value=[]),
+        patch("driftwarden.scan.resource.scanner.run_read", lambda read: reads[read.record.logical_id]),
+        patch("driftwarden.scan.resource.scanner.find_parent_type", return_value=None),
+        patch("driftwarden.scan.resource.jobs.plan_batch_requests", return_value=[]),
     ):
         return scan_stacks(states, clients, settings=ScanSettings(ignore=parse_rules(rules), **settings))
 
@@ -111,8 +111,8 @@ def rescan_offline(
     A dry run of its writers gets `live` from Cloud Control, and empty responses from other APIs.
     """
     with (
-        patch("driftwarden.scan.resource.run_read", return_value=LiveResource(live)),
-        patch("driftwarden.scan.resource.find_parent_type", return_value=None),
+        patch("driftwarden.scan.resource.scanner.run_read", return_value=LiveResource(live)),
+        patch("driftwarden.scan.resource.scanner.find_parent_type", return_value=None),
     ):
         result = rescan_resource(scanner, record, settings)
     if read := result.read_context:

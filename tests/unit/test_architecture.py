@@ -32,7 +32,7 @@ def test_only_the_redactor_and_parsers_create_redacted_types() -> None:
         "core/redacted.py",
         "secrets/findings.py",
         "secrets/redact.py",
-        "scan/evaluation.py",  # Numbers the paths that redaction made equal.
+        "scan/evaluate/evaluation.py",  # Numbers the paths that redaction made equal.
         "core/formatting/paths.py",  # Parses stored paths.
         "findings/model.py",  # Reads a path from the finding history.
     }

@@ -30,9 +30,9 @@ from driftwarden.reports.formats.cdkd import serialize_change
 from driftwarden.reports.records import dump_record
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
-from driftwarden.scan.expansion import expand_record
-from driftwarden.scan.expected import ExpectedStateBuilder
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.resource.expansion import expand_record
+from driftwarden.scan.resource.expected import ExpectedStateBuilder
+from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.secrets import (
     OfflineResolver,
     ResolvedBaseline,

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.json_model import LenientModel
-from driftwarden.scan.change_events.queue import send_to_queue
+from driftwarden.scan.cloudtrail.change_events.queue import send_to_queue
 
 
 class AlertRequest(LenientModel):

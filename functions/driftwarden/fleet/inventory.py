@@ -20,7 +20,7 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.fleet.listing import DENIED_REGION, StackListing, is_valid_ref
 from driftwarden.fleet.sources import StateSource
-from driftwarden.scan.marks import RegionMarks
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 
 _ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
 """Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""

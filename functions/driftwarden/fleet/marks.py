@@ -18,9 +18,9 @@ from driftwarden.core.formatting.timestamps import (
     subtract_windows,
 )
 from driftwarden.findings.model import EVENT_HISTORY_LAG
-from driftwarden.scan.event_history import EventHistory, EventHistoryError
-from driftwarden.scan.event_sources import get_source_region, list_written_sources
-from driftwarden.scan.marks import RegionMarks, list_record_marks
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
+from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks
 
 _MAX_GAPS: Final = 5
 """Limits the windows of each service, because every scanner loads the marks of all regions."""

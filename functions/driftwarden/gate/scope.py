@@ -26,8 +26,8 @@ from driftwarden.remediation.model.plan import (
     sort_by_severity,
 )
 from driftwarden.reports.display import format_suppression
-from driftwarden.scan.evaluation import apply_selection
-from driftwarden.scan.finding_ids import select_findings
+from driftwarden.scan.evaluate.evaluation import apply_selection
+from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.stack import StackScanDetails
 
 

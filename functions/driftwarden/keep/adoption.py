@@ -36,10 +36,10 @@ from driftwarden.core.property_paths import get_value, iter_strings, overlaps, r
 from driftwarden.core.unknown_values import has_masked, has_unknown
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
-from driftwarden.scan.code import CODE_HASH, verify_code
-from driftwarden.scan.expected import ExpectedStateBuilder
 from driftwarden.scan.read.code import download_package
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.code import CODE_HASH, verify_code
+from driftwarden.scan.resource.expected import ExpectedStateBuilder
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK, resolve_baseline
 
 _CDK_DESCRIPTION: Final = re.compile(r"(from|to) \S+:.+")

@@ -22,8 +22,8 @@ from driftwarden.keep.identifiers import DISTINCTIVE
 from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.scan.code import CODE_HASH
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import MASK, Redactor
 
 _FRAME: Final = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")

@@ -39,7 +39,7 @@ from driftwarden.keep.text import Edit
 from driftwarden.keep.values import ValuePlanner, normalize
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import get_schema
-from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.parser import TemplateError

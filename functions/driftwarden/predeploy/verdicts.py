@@ -19,7 +19,7 @@ from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import Action, ResourceChange
 from driftwarden.predeploy.report import Verdict
 from driftwarden.resources.registry import get_declaration
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets.digests import digest_declaration
 
 _MAX_NAMES: Final = 3

@@ -30,10 +30,10 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import get_value
 from driftwarden.remediation.apply.revert import format_unreadable_state
 from driftwarden.remediation.write.scope import is_requested
-from driftwarden.scan.policy_copies import has_unequal_copies
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
+from driftwarden.scan.resource.policy_copies import has_unequal_copies
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
-from driftwarden.scan.unsettled import clear_unsettled, find_settled
 from driftwarden.secrets import Redactor, ResolvedBaseline, mask_value
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.findings import strip_fingerprints

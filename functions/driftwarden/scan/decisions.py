@@ -19,8 +19,8 @@ from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.scan.evaluation import describe_ownership
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.evaluate.evaluation import describe_ownership
+from driftwarden.scan.resource.scanner import ResourceScanResult
 
 _UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
 _RULES_BY_SOURCE: Final = {Source.SNAPSHOT: "It changed since the scanner's snapshot"}

@@ -14,22 +14,22 @@ from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.edits import Author
-from driftwarden.scan.acceptances import find_accepted_captures
-from driftwarden.scan.code import verify_code
-from driftwarden.scan.evaluation import StackEvaluator
-from driftwarden.scan.failed_stacks import exclude_failure_effects
-from driftwarden.scan.jobs import ProgressCallback, scan_resources
+from driftwarden.scan.evaluate.evaluation import StackEvaluator
+from driftwarden.scan.evaluate.unsettled import exclude_unsettled
 from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.secret_sources import (
+from driftwarden.scan.resource.code import verify_code
+from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.secret_sources import (
     read_other_sources,
     read_recorded_sources,
     register_unneeded_secrets,
 )
-from driftwarden.scan.unsettled import exclude_unsettled
+from driftwarden.scan.snapshots.acceptances import find_accepted_captures
+from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"

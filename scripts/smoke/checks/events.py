@@ -12,11 +12,15 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.findings.edits import Author
 from driftwarden.findings.history import FindingHistory
-from driftwarden.scan.attribution.confirmation import AuthorFinder
-from driftwarden.scan.attribution.events import get_resource_names, names_resource, parse_write_event
-from driftwarden.scan.attribution.operations import is_invoked_by
-from driftwarden.scan.code import CODE_HASH
-from driftwarden.scan.event_history import EventHistory, EventHistoryError
+from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.events import (
+    get_resource_names,
+    names_resource,
+    parse_write_event,
+)
+from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets import Redactor
 from driftwarden.state.cloudformation.api import Item

@@ -36,7 +36,7 @@ class CloudTrailFleet(MemoryFleet):
         self._scans: list[str] = []
         self._call_account = account.call
         monkeypatch.setattr(account, "call", self._call)
-        monkeypatch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         for name, value in {
             "CONTROL_BUCKET": "control",
             "SNAPSHOT_KEY_ARN": "key",

@@ -81,7 +81,8 @@ def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: p
     monkeypatch.setattr("driftwarden.findings.coverage.__version__", "next")
     gap = Gap(path=("VisibilityTimeout",), reason="this release cannot compare it")
     monkeypatch.setattr(
-        "driftwarden.scan.resource.find_gaps", lambda record, *_: [gap] * (record.logical_id == "Queue")
+        "driftwarden.scan.resource.scanner.find_gaps",
+        lambda record, *_: [gap] * (record.logical_id == "Queue"),
     )
     assert not stack.scan(only="Role") + stack.scan() + stack.scan()
 

@@ -9,8 +9,8 @@ import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.findings.evidence import digest_live_value
-from driftwarden.scan.open_findings.live_values import hash_live_value
-from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.resource.hashing import create_hasher
+from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
 from tests.handlers.alerts.test_accept_command import list_entries
 from tests.handlers.alerts.test_ended_acceptances import drift, list_drift
 from tests.handlers.alerts.watched_stack import (
@@ -113,7 +113,9 @@ def test_finding_of_the_last_release_alerts_only_for_another_value(
     stack.scan()
     set_token(stack, FIRST)
     with monkeypatch.context() as patch:
-        patch.setattr("driftwarden.scan.open_findings.live_values.bind_hash", lambda *args: args[-1])
+        patch.setattr(
+            "driftwarden.scan.snapshots.open_findings.live_values.bind_hash", lambda *args: args[-1]
+        )
         patch.setattr("driftwarden.findings.conversion.identify_value", lambda f: digest_live_value(f.live))
         assert list_drift(stack.scan()) == [LOCATION]
     set_token(stack, value)

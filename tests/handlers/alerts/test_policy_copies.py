@@ -86,7 +86,7 @@ def test_finding_of_a_release_without_targets_is_not_announced_again(
     account: SharedPolicy, is_accepted: bool
 ) -> None:
     with pytest.MonkeyPatch.context() as earlier_release:
-        earlier_release.setattr("driftwarden.scan.resource.merge_copies", lambda result, _: result)
+        earlier_release.setattr("driftwarden.scan.resource.scanner.merge_copies", lambda result, _: result)
         alerts = account.edit("returns", action="sqs:*")
         assert list_targets(alerts) == ["PolicyDocument.Statement"]
         if is_accepted:

@@ -9,7 +9,7 @@ import pytest
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.notifications.updates import list_updates
-from driftwarden.scan.change_events.resource_index import ResourceIndex
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from tests.handlers.alerts.watched_stack import (

@@ -22,7 +22,7 @@ from driftwarden.core.model import (
 from driftwarden.remediation.plan.planner import ResolvedStep, plan_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, rescan_resource
 from driftwarden.secrets import OfflineResolver
 from tests.recordings.conftest import REGION, ResourceReader, StubResponses, assert_live

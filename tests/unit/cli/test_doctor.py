@@ -22,7 +22,7 @@ from driftwarden.fleet.inventory import FleetMember, StackInventory
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.marks import RegionMarks
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.secrets import Redactor
 from tests.support.report_builders import ScannedResource, make_report, make_resource
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state

@@ -14,7 +14,7 @@ from driftwarden.cli.commands import scan_many
 from driftwarden.cli.commands.session import CommandSession
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.jobs import ProgressCallback
+from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.stack import BatchScan, PreviewCallback, ScanSettings
 from tests.support.report_builders import make_report, make_resource
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state

@@ -14,7 +14,7 @@ from driftwarden.cli.console import ConsoleOutput
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
 from tests.support.report_builders import make_report, make_resource

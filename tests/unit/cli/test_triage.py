@@ -18,8 +18,8 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.attribution.events import WriteEvent
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 WRITE_EVENT = WriteEvent(

@@ -9,7 +9,7 @@ from typing import Any
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.remediation.write.desired import build_desired
-from driftwarden.scan.expected import ExpectedStateBuilder
+from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.secrets import OfflineResolver, resolve_baseline
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"

@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
 from driftwarden.findings import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
-from driftwarden.scan.attribution.events import WriteEvent
+from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor
 from tests.support.alerts import format_email
 from tests.support.report_builders import ScannedResource

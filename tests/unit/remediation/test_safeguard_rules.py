@@ -21,7 +21,7 @@ from driftwarden.remediation.safeguards.rules import (
     restores_masked_value,
 )
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from tests.support.scanners import make_record, make_scanner, rescan_offline

@@ -23,8 +23,8 @@ from driftwarden.remediation.safeguards.snapshot_values import (
     is_from_snapshot,
     is_initial,
 )
-from driftwarden.scan.evaluation import StackEvaluator
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.evaluate.evaluation import StackEvaluator
+from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.stack import ScanSettings
 from tests.support.scanners import make_scanner, rescan_offline
 from tests.support.tables import table

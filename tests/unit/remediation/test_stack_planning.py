@@ -20,7 +20,7 @@ from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.plan.recreation import prepare_recreation
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
-from driftwarden.scan.mentions import StackNames
+from driftwarden.scan.evaluate.mentions import StackNames
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
 from tests.support.scanners import REF, make_record, make_scanner
 from tests.unit.remediation.conftest import CLIENTS, NO_DELAYS, Requests
@@ -66,7 +66,7 @@ def plan(monkeypatch: pytest.MonkeyPatch, requests: Any) -> Planner:
         }
         for module in ("scan.resource", "scan.read.api"):
             monkeypatch.setattr(f"driftwarden.{module}.run_read", lambda read: reads[read.record.logical_id])
-        monkeypatch.setattr("driftwarden.scan.resource.find_parent_type", lambda _: None)
+        monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
         subject, *siblings = (record for record, _ in resources)
         scanner = make_scanner(subject, siblings, "report", *acceptances)
         settings = ScanSettings(only=ResourceSelector.parse([only] if only else []))

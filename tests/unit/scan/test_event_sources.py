@@ -6,7 +6,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.scan.event_sources import get_source_region, list_event_sources, list_written_sources
+from driftwarden.scan.cloudtrail.event_sources import (
+    get_source_region,
+    list_event_sources,
+    list_written_sources,
+)
 
 
 @pytest.mark.parametrize(

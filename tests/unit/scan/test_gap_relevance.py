@@ -31,7 +31,7 @@ def declare(kind: str, path: Path, *, is_secret: bool = False, name: str = "It")
 
 
 def scan(*resources: tuple[ResourceState, Any]) -> StackReport:
-    with patch("driftwarden.scan.resource.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
+    with patch("driftwarden.scan.resource.scanner.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
         return scan_offline(*resources)[0]
 
 

@@ -34,7 +34,7 @@ def rate(kind: str, path: str, deployed: str, live: str) -> list[SeverityLevel]:
     declared = build_properties(path, deployed)
     record = make_record(kind, declared, declared)
     # That step probes the raw responses, which an offline scan does not have.
-    with patch("driftwarden.scan.resource.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
+    with patch("driftwarden.scan.resource.scanner.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
         (report,) = scan_offline((record, build_properties(path, live)), strict=True, undeclared="drift")
     return [finding.severity.level for finding in report.findings]
 

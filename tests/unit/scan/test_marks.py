@@ -11,8 +11,8 @@ import pytest
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.fleet.marks import read_marks
-from driftwarden.scan.attribution.operations import is_configuration_change
-from driftwarden.scan.marks import RegionMarks, list_record_marks, list_resource_marks
+from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
+from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks, list_resource_marks
 
 SQS = "sqs.amazonaws.com"
 RESOURCES = {

@@ -7,7 +7,7 @@ import pytest
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rule_file import parse_rules
-from driftwarden.scan.rule_checks import rate_rule
+from driftwarden.scan.evaluate.rule_checks import rate_rule
 
 
 def ignore(path: str, more: str = "") -> str:

@@ -33,7 +33,7 @@ def rate(
     leaves: tuple[Path, ...] = tuple(path for path, leaf in iter_leaves(deployed) if leaf == secret)
     declared = map_leaves(deployed, lambda leaf: mask if leaf == secret else leaf)
     record = make_record(kind, declared, no_echo_leaves=leaves if mask == "***" else ())
-    with patch("driftwarden.scan.resource.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
+    with patch("driftwarden.scan.resource.scanner.fill_unmodeled_fields", lambda _c, _e, values, _d: values):
         resource = WatchedResource(source, record, declared)
         resource.scan(deployed)
         return resource.rate(live)

@@ -27,7 +27,7 @@ from driftwarden.core.ignore_rules import IgnoreRule
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.reports.display import format_location
-from driftwarden.scan.finding_ids import select_findings
+from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.stack import ScanSettings
 
 

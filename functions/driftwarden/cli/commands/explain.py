@@ -31,7 +31,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.stack import ScanSettings, scan_single_resource
 from driftwarden.secrets.physical_ids import mask_physical_id

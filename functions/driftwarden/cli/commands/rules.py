@@ -19,7 +19,7 @@ from driftwarden.core.model import SourceKind
 from driftwarden.core.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment import StackScanTarget
-from driftwarden.scan.rule_checks import find_rule_problem
+from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.state.bucket import FetchedObject
 from driftwarden.state.control import ControlStore, open_control_store
 

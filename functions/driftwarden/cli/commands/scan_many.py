@@ -19,7 +19,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef, StackState
 from driftwarden.reports.display import format_location
-from driftwarden.scan.jobs import ProgressCallback
+from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.stack import BatchScan, PreviewCallback, ScanSettings, scan_stacks
 from driftwarden.state.deploy_race import rescan_if_deployed
 

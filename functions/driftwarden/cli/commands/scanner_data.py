@@ -17,8 +17,8 @@ from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.attribution.confirmation import AuthorCache, AuthorFinder
-from driftwarden.scan.event_history import EventHistory
+from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
+from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.bucket import find_bucket

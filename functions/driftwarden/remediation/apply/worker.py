@@ -55,9 +55,9 @@ from driftwarden.remediation.write.scope import find_plan_mismatch
 from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.scan.additions import Addition
 from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.additions import Addition
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, rescan_resource
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock

@@ -20,9 +20,9 @@ from driftwarden.remediation.write.dry_run import DryRunner
 from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
 from driftwarden.resources.spec.children import Child, Removal
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.scan.additions import Addition
 from driftwarden.scan.read.children import ChildReadContext
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.resource.additions import Addition
+from driftwarden.scan.resource.scanner import ResourceScanResult
 
 RemovalClientFactory: TypeAlias = Callable[[ResourceState, Sequence[str], Sequence[str]], Clients]
 """Returns clients for a parent that may call only the given IAM actions on the given ARNs."""

@@ -48,7 +48,7 @@ from driftwarden.remediation.write.desired import DesiredProperties, add_expecte
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.write.scope import is_removal, is_requested, list_written_paths
 from driftwarden.reports.next_steps import format_deletion_advice
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.mask import get_nested_value

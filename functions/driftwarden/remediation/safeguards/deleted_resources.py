@@ -6,9 +6,9 @@ from collections import Counter
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import DeletedResource, Outcome, ReadFailure, ResourceState, UnsupportedResource
-from driftwarden.scan.mentions import StackNames
+from driftwarden.scan.evaluate.mentions import StackNames
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import SnapshotComparer
 
 

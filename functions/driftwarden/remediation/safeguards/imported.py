@@ -21,7 +21,7 @@ from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.resource.scanner import ResourceScanner
 
 log = logging.getLogger(__name__)
 

@@ -31,9 +31,9 @@ from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
-from driftwarden.scan.acceptances import list_acceptances
-from driftwarden.scan.custom_resources import CustomResources
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.evaluate.custom_resources import CustomResources
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.secrets import MASK
 from driftwarden.secrets.references import REFERENCE_PATTERN
 

@@ -1,6 +1,6 @@
 """Declarations for properties that define other values indirectly, such as an OpenAPI definition.
 
-A scan replaces them with the values that they define before it compares (see `scan/expansion.py`).
+A scan replaces them with the values that they define before it compares (see `scan/resource/expansion.py`).
 """
 
 from __future__ import annotations

@@ -22,11 +22,11 @@ from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, 
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Outcome, Path, ResourceState, StackState
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
-from driftwarden.scan.code import CODE_HASH
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder
 from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.secrets.redact import Redactor
 

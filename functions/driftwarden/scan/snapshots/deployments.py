@@ -32,11 +32,11 @@ from driftwarden.core.property_paths import get_value, iter_differing_paths, ove
 from driftwarden.resources.registry import get_declaration, get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.scan.resource import ResourceScanResult
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.snapshots.capture import drop_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder
-from driftwarden.scan.snapshots.open_findings import exclude_open_finding, restore_open_elements
+from driftwarden.scan.snapshots.redeclared import exclude_open_finding, restore_open_elements
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration

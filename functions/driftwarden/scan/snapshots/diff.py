@@ -20,11 +20,10 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
-from driftwarden.scan.acceptances import iter_ended, list_acceptances
-from driftwarden.scan.code import CODE_HASH, verify_code
-from driftwarden.scan.failed_stacks import exclude_failure_effects
-from driftwarden.scan.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult, describe_internal_error
+from driftwarden.scan.resource.code import CODE_HASH, verify_code
+from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult, describe_internal_error
+from driftwarden.scan.snapshots.acceptances import iter_ended, list_acceptances
 from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
 from driftwarden.scan.snapshots.deployments import (
@@ -36,14 +35,15 @@ from driftwarden.scan.snapshots.deployments import (
     select_paths,
 )
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot, SideEffects
-from driftwarden.scan.snapshots.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
-from driftwarden.scan.snapshots.open_findings import record_open_finding
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.redeclared import record_open_finding
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
 from driftwarden.secrets.references import MASK, iter_tokens
 
 if TYPE_CHECKING:
-    from driftwarden.scan.event_history import EventHistory
+    from driftwarden.scan.cloudtrail.event_history import EventHistory
     from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
 

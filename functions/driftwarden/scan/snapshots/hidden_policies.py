@@ -22,10 +22,10 @@ from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.scan.rating import DifferenceRater
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.document import ForeignPolicySnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder
 from driftwarden.secrets.digests import digest_value
 
 _DEPLOYING: Final = "deploying"

@@ -16,13 +16,13 @@ from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.keys import build_snapshot_backup_key, build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
-from driftwarden.scan.event_history import EventHistory
-from driftwarden.scan.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.resource.hashing import create_hasher
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot
-from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes, decrypt_key
 
 NOT_CHECKED = "Changes that only a snapshot shows, such as a changed secret value, were not checked."

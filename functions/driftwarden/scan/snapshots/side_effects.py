@@ -24,19 +24,19 @@ from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.spec.identity import classify_id
-from driftwarden.scan.attribution.events import get_resource_references, is_service_write
-from driftwarden.scan.attribution.operations import is_invoked_by
-from driftwarden.scan.change_events.resource_index import (
+from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
+from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.change_events.resource_index import (
     ResourceIndex,
     build_resource_index,
     hash_mentioned_identifiers,
 )
-from driftwarden.scan.code import CODE_HASH
-from driftwarden.scan.event_history import EventHistory, EventHistoryError, Record
-from driftwarden.scan.resource import ResourceScanner
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import SideEffects, StackOperation
-from driftwarden.scan.snapshots.hashing import ValueEncoder, is_hashed
-from driftwarden.scan.snapshots.open_findings import record_open_finding
+from driftwarden.scan.snapshots.redeclared import record_open_finding
 
 _APPLY_TIME: Final = timedelta(minutes=15)
 """A write that sets the property this long before a scan may not have taken effect in that scan."""

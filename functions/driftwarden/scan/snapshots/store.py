@@ -35,15 +35,15 @@ from driftwarden.reports.storage.keys import (
     build_snapshot_key,
 )
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
-from driftwarden.scan.acceptances import list_acceptances
-from driftwarden.scan.event_history import EventHistory
-from driftwarden.scan.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
-from driftwarden.scan.secret_sources import read_relatives
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.resource.hashing import create_hasher
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.secret_sources import read_relatives
+from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot
-from driftwarden.scan.snapshots.hashing import create_hasher
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes, build_encryption_context, decrypt_key
 
 _KEY_BYTES: Final = 32

@@ -28,12 +28,12 @@ from driftwarden.core.policy_copies import is_in_document
 from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import get_declaration, get_read_formats
-from driftwarden.scan.policy_copies import assign_target, isolate_copy
-from driftwarden.scan.rating import DifferenceRater
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
+from driftwarden.scan.resource.policy_copies import assign_target, isolate_copy
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
-from driftwarden.scan.snapshots.hashing import ValueEncoder, is_keyed
 from driftwarden.secrets import MASK, OfflineResolver, resolve_baseline
 from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
 from driftwarden.secrets.resolve import get_record_tokens

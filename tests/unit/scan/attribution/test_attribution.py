@@ -19,11 +19,11 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.core.redacted import NO_PATH
 from driftwarden.resources.registry import list_types
-from driftwarden.scan.attribution.attributor import Attributor
-from driftwarden.scan.attribution.events import parse_write_event
-from driftwarden.scan.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS, EventHistory
-from driftwarden.scan.event_sources import get_event_region, get_event_source
-from driftwarden.scan.marks import RegionMarks
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
+from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS, EventHistory
+from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from tests.support.report_builders import make_report
 from tests.unit.findings.timelines import make_drifted
 
@@ -100,7 +100,7 @@ class FakeCloudTrail:
 
 @pytest.fixture(autouse=True)
 def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
 
 def attribute(*records: dict[str, Any], **options: Any) -> Any:
@@ -341,11 +341,11 @@ class TestLookup:
 
     def test_requests_use_half_of_the_quota(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(
-            "driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", REQUEST_INTERVAL_SECONDS
+            "driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", REQUEST_INTERVAL_SECONDS
         )
         sleeps: list[float] = []
         clock = SimpleNamespace(monotonic=lambda: sum(sleeps), sleep=sleeps.append)
-        monkeypatch.setattr("driftwarden.scan.event_history.time", clock)
+        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.time", clock)
         FakeCloudTrail(ReadOnly=[[TRAFFIC]] * 3).look_up()
         assert sleeps == [0.0, 1.0, 1.0]
 

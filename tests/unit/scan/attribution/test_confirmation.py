@@ -11,8 +11,8 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ResourceState
 from driftwarden.findings.edits import Author, AuthorState
 from driftwarden.findings.history import FindingHistory
-from driftwarden.scan.attribution.confirmation import AuthorFinder
-from driftwarden.scan.attribution.events import parse_write_event
+from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from tests.support.cloudtrail_records import (
     Record,
     build_code_upload,
@@ -57,7 +57,7 @@ CONFIGURE = build_function_update("api")
 
 @pytest.fixture(autouse=True)
 def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.scan.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
 
 def sign(record: Record, role: str = "Release", time: str = "11:30") -> Record:

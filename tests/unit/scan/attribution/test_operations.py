@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.remediation.permissions.actions import list_write_actions
 from driftwarden.resources.registry import find_parent_type, list_types
-from driftwarden.scan.attribution.operations import is_configuration_change
+from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
 
 TRAFFIC = [
     "athena:StartQueryExecution",

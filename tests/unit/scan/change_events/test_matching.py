@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.change_events.matching import KnownPrincipals, match_writes
-from driftwarden.scan.change_events.resource_index import ResourceIndex, build_resource_index
+from driftwarden.scan.cloudtrail.change_events.matching import KnownPrincipals, match_writes
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index
 
 ACCOUNT = "111122223333"
 QUEUE = f"https://sqs.eu-central-1.amazonaws.com/{ACCOUNT}/orders"

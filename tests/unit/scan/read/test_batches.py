@@ -13,9 +13,9 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.resource import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.stack import ScanSettings, scan_stacks
 
 REGION = "eu-west-1"

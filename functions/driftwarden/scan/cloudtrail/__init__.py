@@ -1,0 +1,1 @@
+"""Read CloudTrail events, to find which resources changed and who changed them."""

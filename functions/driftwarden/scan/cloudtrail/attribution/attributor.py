@@ -1,0 +1,193 @@
+"""Names the author of each finding, from the writes since the last scan that did not show it."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from typing import Final
+
+from driftwarden.core.finding_status import CERTAINTIES, ChangeActor
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import SourceKind, StackState
+from driftwarden.core.property_paths import get_value
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.scan.cloudtrail.attribution.effects import rate_write
+from driftwarden.scan.cloudtrail.attribution.events import (
+    WriteEvent,
+    get_resource_names,
+    is_service_write,
+    names_resource,
+    parse_write_event,
+)
+from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, EventHistory, EventHistoryError, Record
+
+_READ_LAG: Final = timedelta(minutes=2)
+"""A scan can miss a write that is this recent. SQS documents up to 60 seconds (SetQueueAttributes)."""
+_MAX_OTHERS: Final = 20
+_FIRST_SCAN_PAGES: Final = 15
+"""A first scan searches back to the last deployment, which can be months ago. It gives up early."""
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Attributor:
+    """Looks up who changed the resources of a stack.
+
+    `triggers` are the change events that started the scan, by logical id. They name a possible author while
+    event history, which can be minutes behind EventBridge, does not have the write.
+    """
+
+    state: StackState
+    findings: Sequence[Finding]
+    events: EventHistory
+    triggers: Mapping[str, Sequence[WriteEvent]] = field(default_factory=dict)
+
+    def attribute(
+        self, tracked: Sequence[TrackedFinding], redact: Callable[[str], str]
+    ) -> dict[str, ChangeActor | None]:
+        """Return the author of each finding by key, or None if no write matches.
+
+        Requests are limited, so pass the most severe findings first. After a CloudTrail error, which is
+        logged, only a trigger names the first author of a finding.
+        """
+        findings = {(f.logical_id, str(format_path(f.path))): f for f in self.findings}
+        authors, errors = {}, set()
+        for item in tracked:
+            if finding := findings.get((item.logical_id, item.path)):
+                author, error = self.find_author(finding, item.edited_after, item.since, redact, item.who)
+                errors.add(error)
+                if not error or (author and not item.who):
+                    authors[item.key] = author
+        for error in filter(None, errors):
+            log.warning("Could not attribute the changes: %s", error)
+        return authors
+
+    def find_author(
+        self,
+        finding: Finding,
+        since: str,
+        until: str,
+        redact: Callable[[str], str],
+        previous: ChangeActor | None = None,
+    ) -> tuple[ChangeActor | None, str]:
+        """Return a finding's author, if any, and the message of a failed lookup.
+
+        Args:
+            finding: An unsuppressed finding of the scan.
+            since: Start of the last scan that did not show it. If empty, the last deployment is used.
+            until: End of the first scan that showed it.
+            redact: Removes secrets from the fields of a CloudTrail record.
+            previous: The author that an earlier scan named, perhaps from a trigger.
+        """
+        resource = self.state.records[finding.logical_id]
+        start = _get_search_start(self.state, since)
+        triggers = (e.to_actor("resource only", redact) for e in self.triggers.get(finding.logical_id, ()))
+        known = [w for w in (*triggers, previous) if w and max(start, self._deployed_at) <= w.time <= until]
+        try:
+            # The pages since the last run are not needed if that run saw the write of the live value.
+            for skips_latest in (False,) if known else (True, False):
+                records, is_complete = list_resource_writes(
+                    self.events, self.state, finding.logical_id, (since, until), skips_latest=skips_latest
+                )
+                # CloudTrail omits a large request, which may have been for this resource.
+                omitted = (r for r in records if get_value(r, ("requestParameters", "omitted")) is True)
+                is_complete &= not any(is_service_write(r, resource.resource_type) for r in omitted)
+                writers, logged = self._list_writers(records, finding, since, redact)
+                unlogged = [writer for writer in known if (writer.url, writer.time) not in logged]
+                author = _select_author(writers, unlogged, is_complete=is_complete)
+                if author and author.certainty == "exact":
+                    break
+        except EventHistoryError as error:
+            return _select_author([], known, is_complete=False), str(error)
+        return author, ""
+
+    def _list_writers(
+        self, records: Sequence[Record], finding: Finding, since: str, redact: Callable[[str], str]
+    ) -> tuple[list[ChangeActor], set[tuple[str, str]]]:
+        """Return the possible authors, and the URL and time of every write to the resource."""
+        resource, is_cdkd = self.state.records[finding.logical_id], self.state.ref.source is SourceKind.CDKD
+        writers, logged = [], set()
+        for record in (record for record in records if names_resource(record, resource)):
+            writer = parse_write_event(record).to_actor(rate_write(record, finding), redact)
+            logged.add((writer.url, writer.time))
+            # cdkd deploys with ordinary API calls, so only their time sets them apart.
+            is_deployer = is_cdkd or is_invoked_by(record, "cloudformation")
+            is_excused = writer.time <= since or (is_deployer and writer.time <= self._deployed_at)
+            if writer.certainty == "exact" or not is_excused:
+                writers.append(writer)
+        return writers, logged
+
+    @property
+    def _deployed_at(self) -> str:
+        return get_deployment_time(self.state)
+
+
+def list_resource_writes(
+    events: EventHistory, state: StackState, logical_id: str, times: tuple[str, str], *, skips_latest: bool
+) -> tuple[list[Record], bool]:
+    """Call `EventHistory.list_writes` for the time in which a resource was edited.
+
+    Args:
+        events: The event history of the stack's account.
+        state: The stack.
+        logical_id: The resource.
+        times: The start of the last scan that did not show the edit, or "", and the end of one that did.
+        skips_latest: See `EventHistory.list_writes`.
+    """
+    since, until = times
+    resource = state.records[logical_id]
+    max_pages = MAX_PAGES
+    if not since:
+        max_pages = _FIRST_SCAN_PAGES
+    return events.list_writes(
+        resource.resource_type,
+        state.ref.region,
+        (_get_search_start(state, since), shift_timestamp(until)),
+        names=get_resource_names(resource.physical_id),
+        max_pages=max_pages,
+        skips_latest=skips_latest,
+    )
+
+
+def get_deployment_time(state: StackState) -> str:
+    """Return when a stack was last deployed (ISO 8601), or "" if that is unknown."""
+    if not state.origin.last_modified:
+        return ""
+    return shift_timestamp(state.origin.last_modified, timedelta(0))
+
+
+def _get_search_start(state: StackState, since: str) -> str:
+    if since:
+        return shift_timestamp(since, -_READ_LAG)
+    return get_deployment_time(state)
+
+
+def _select_author(
+    logged: Sequence[ChangeActor], unlogged: Sequence[ChangeActor], *, is_complete: bool
+) -> ChangeActor | None:
+    """Return the most certain and then the newest writer, with everyone else who may have made the change.
+
+    The requests of the `unlogged` writers are unknown, so none of them is ruled out.
+    """
+    writers = sorted((*logged, *unlogged), key=lambda writer: writer.time, reverse=True)
+    if not (best := min(writers, key=lambda writer: CERTAINTIES.index(writer.certainty), default=None)):
+        return None
+    if best.certainty != "resource only":
+        # Another operation can change the property without naming it, as `UntagQueue` changes `Tags`.
+        writers = [
+            writer
+            for writer in writers
+            if writer.certainty != "resource only"
+            or writer in unlogged
+            or (best.certainty != "exact" and writer.event != best.event)
+        ]
+    names = (name for writer in writers for name in (writer.person, *writer.others))
+    others = tuple(name for name in dict.fromkeys(names) if name != best.person)[:_MAX_OTHERS]
+    is_doubtful = others or not is_complete
+    return replace(best, others=others, certainty="resource only" if is_doubtful else best.certainty)

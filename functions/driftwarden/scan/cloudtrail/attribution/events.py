@@ -1,0 +1,188 @@
+"""Parses CloudTrail records: who made a request, and for which resource.
+
+Request parameters can contain secrets, so they are compared but never stored.
+
+Sources: CloudTrail User Guide, "CloudTrail userIdentity element" and "CloudTrail record contents".
+"""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field
+from pydantic.alias_generators import to_camel
+
+from driftwarden.core.finding_status import Certainty, ChangeActor
+from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.roles import parse_role
+from driftwarden.resources.spec.children import parse_resource_name
+from driftwarden.scan.cloudtrail.attribution.operations import get_field
+from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
+
+_USER_AGENT_TOOLS: Final = (
+    ("console.", "console"),
+    ("AWS Internal", "console"),
+    ("signin.amazonaws.com", "console"),
+    ("cloudformation.amazonaws.com", "CloudFormation"),
+    ("aws-cli/", "AWS CLI"),
+    ("Terraform", "Terraform"),
+    ("OpenTofu", "OpenTofu"),
+    ("Pulumi", "Pulumi"),
+    ("aws-cdk", "AWS CDK"),
+    ("Boto3", "SDK for Python"),
+    ("Botocore", "SDK for Python"),
+    ("aws-sdk-", "an AWS SDK"),
+)
+_IDENTITY_LABELS: Final = {
+    "Root": ("the account's root user", ""),
+    "AWSService": ("AWS service", "invokedBy"),
+    "AWSAccount": ("account", "accountId"),
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WriteEvent:
+    """The reportable fields of a CloudTrail write event.
+
+    Attributes:
+        person: The most specific identity in it.
+        tool_role: The caller's role as `ACCOUNT/NAME`, or "" if the caller cannot be a confirmed author.
+    """
+
+    __pydantic_config__ = ConfigDict(extra="forbid")
+
+    event_id: str
+    time: str
+    name: str
+    source: str
+    region: str
+    person: str
+    role: str
+    tool: str
+    tool_role: str = ""
+
+    def to_actor(self, certainty: Certainty, redact: Callable[[str], str]) -> ChangeActor:
+        """Return the stored form. CloudTrail fields are untrusted and may contain secrets."""
+        url = f"https://console.aws.amazon.com/cloudtrailv2/home?region={self.region}#/events/{self.event_id}"
+        return ChangeActor(
+            person=redact(self.person),
+            role=redact(self.role),
+            tool=self.tool,
+            event=redact(self.name),
+            time=redact(self.time),
+            certainty=certainty,
+            url=redact(url),
+        )
+
+
+class ResourceWrite(BaseModel):
+    """A write to a resource: its time, whether a deployment principal made it, and its CloudTrail event.
+
+    `event` is None if the write names only a parent, because its caller is then not known to be an author.
+    """
+
+    model_config = ConfigDict(
+        extra="forbid", strict=True, alias_generator=to_camel, frozen=True, defer_build=True
+    )
+
+    logical_id: str = Field(min_length=1, max_length=512)
+    at: AwareDatetime = Field(strict=False)
+    deployer: bool = False
+    event: WriteEvent | None = None
+
+
+def get_resource_names(physical_id: str) -> tuple[str, ...]:
+    """Return the names that events may use: the physical id and, for an ARN or URL, its last segment."""
+    # The ARN of a secret ends with its name, a hyphen and six random characters.
+    if secret := re.fullmatch(r"arn:[^:]+:secretsmanager:.+:secret:(.+)-\w{6}", physical_id):
+        return (physical_id, secret[1])
+    if physical_id.startswith(("arn:", "https://")):
+        return (physical_id, re.split(r"[:/]", physical_id)[-1])
+    return (physical_id,)
+
+
+def is_service_write(record: Mapping[str, Any], resource_type: str) -> bool:
+    """Return whether a record writes to a type's service. Without a type name, Cloud Control's may."""
+    return not list_written_sources(record).isdisjoint((get_event_source(resource_type), CLOUD_CONTROL))
+
+
+def names_resource(record: Mapping[str, Any], resource: ResourceState) -> bool:
+    """Return whether a record is a call to a resource's service that has the resource's own name or id."""
+    names = get_resource_names(resource.physical_id)
+    is_own_service = is_service_write(record, resource.resource_type)
+    return is_own_service and not _list_referenced_names(record).isdisjoint(names)
+
+
+def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
+    """Extract the reportable fields from a CloudTrail record."""
+    return WriteEvent(
+        event_id=get_field(record, "eventID"),
+        time=get_field(record, "eventTime"),
+        name=get_field(record, "eventName"),
+        source=get_field(record, "eventSource"),
+        region=get_field(record, "awsRegion"),
+        person=_describe_principal(record.get("userIdentity")),
+        role=get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "userName"),
+        tool=_detect_tool(record),
+        tool_role=_find_tool_role(record),
+    )
+
+
+def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
+    """Return the fields of a CloudTrail record that can name resources."""
+    # A request to create a NAT gateway or to accept a peering connection does not name the VPC.
+    adds_to_vpc = record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection")
+    return [
+        record.get("requestParameters"),
+        record.get("resources"),
+        record.get("responseElements") if adds_to_vpc else None,
+    ]
+
+
+def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
+    references = set(iter_strings(get_resource_references(record)))
+    return references | {
+        parse_resource_name(value) for value in references if value.startswith(("arn:", "/hostedzone/"))
+    }
+
+
+def _describe_principal(identity: Any) -> str:
+    if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
+        return source_identity
+    kind, arn = get_field(identity, "type"), get_field(identity, "arn")
+    user = get_field(identity, "onBehalfOf", "userId")
+    # Sessions of permission sets also have this opaque id, but Identity Center names them after the user.
+    if user and ":assumed-role/AWSReservedSSO_" not in arn:
+        return f"Identity Center user {user}"
+    if kind == "AssumedRole":
+        # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
+        return arn.rsplit("/", 1)[-1]
+    if kind in _IDENTITY_LABELS:
+        word, field_name = _IDENTITY_LABELS[kind]
+        return f"{word} {get_field(identity, field_name)}".rstrip()
+    provider = get_field(identity, "sessionContext", "webIdFederationData", "federatedProvider")
+    name = get_field(identity, "userName") or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
+    return f"{name} ({provider})" if provider else name
+
+
+def _find_tool_role(record: Mapping[str, Any]) -> str:
+    """Only AWS sets the issuer of a session. The caller chooses its name and the user agent."""
+    identity = record.get("userIdentity")
+    is_person = _detect_tool(record) == "console" or get_field(identity, "onBehalfOf", "userId")
+    if is_person or get_field(identity, "type") != "AssumedRole":
+        return ""
+    try:
+        return parse_role(get_field(identity, "sessionContext", "sessionIssuer", "arn"))
+    except ValueError:
+        return ""
+
+
+def _detect_tool(record: Mapping[str, Any]) -> str:
+    if str(record.get("sessionCredentialFromConsole")).lower() == "true":
+        return "console"
+    agent = get_field(record, "userAgent")
+    return next(
+        (tool for word, tool in _USER_AGENT_TOOLS if word in agent), "another tool" if agent else "unknown"
+    )

@@ -1,0 +1,82 @@
+"""Matches a CloudTrail event to the resources that it modified.
+
+Request parameters can contain secrets, so only the caller, operation and time are retained.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+from typing import Any
+
+from driftwarden.scan.cloudtrail.attribution.events import (
+    ResourceWrite,
+    get_resource_references,
+    parse_write_event,
+)
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_configuration_change
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, hash_mentioned_identifiers
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KnownPrincipals:
+    """ARN patterns of deployment principals, and the ARNs of Driftwarden's revert roles."""
+
+    deployers: Sequence[str] = ()
+    revert_roles: frozenset[str] = frozenset()
+
+
+def match_writes(
+    record: Mapping[str, Any], stacks: Iterable[ResourceIndex], principals: KnownPrincipals
+) -> list[tuple[ResourceIndex, ResourceWrite]]:
+    """Find the indexed resources that a CloudTrail record may have modified.
+
+    Matching is by name. A false match only causes an extra scan.
+
+    Args:
+        record: A CloudTrail record, as in the `detail` of an EventBridge event.
+        stacks: The resource indexes of the watched stacks.
+        principals: Identifies the writes of deployments and reverts.
+
+    Returns:
+        An `(index, write)` pair per resource; none unless the record is a configuration change, and none
+        for Driftwarden's own reverts.
+    """
+    if not is_configuration_change(record) or _get_issuer_arn(record) in principals.revert_roles:
+        return []
+    names, origin = (
+        hash_mentioned_identifiers(get_resource_references(record)),
+        (record.get("eventSource"), record.get("awsRegion")),
+    )
+    by_deployer = _matches_principal(record, principals.deployers)
+    at, event = _get_event_time(record), parse_write_event(record)
+    # The scanner validates the writes, so that a faulty index fails only its own stack.
+    write = partial(ResourceWrite.model_construct, at=at, deployer=by_deployer)
+    return [
+        (stack, write(logical_id=resource.logical_id, event=event if resource.is_own_name(names) else None))
+        for stack in stacks
+        if at and record.get("recipientAccountId") == stack.account
+        for resource in stack.resources
+        if (resource.source, resource.region) == origin and resource.is_named(names)
+    ]
+
+
+def _get_event_time(record: Mapping[str, Any]) -> datetime | None:
+    """Return `eventTime`, or None unless it is a valid timestamp with a time zone."""
+    try:
+        at = datetime.fromisoformat(get_field(record, "eventTime"))
+    except ValueError:
+        return None
+    return at if at.tzinfo else None
+
+
+def _get_issuer_arn(record: Mapping[str, Any]) -> str:
+    return get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "arn")
+
+
+def _matches_principal(record: Mapping[str, Any], patterns: Sequence[str]) -> bool:
+    arns = (get_field(record, "userIdentity", "arn"), _get_issuer_arn(record))
+    return any(arn and fnmatch.fnmatchcase(arn, pattern) for arn in arns for pattern in patterns)

@@ -1,0 +1,212 @@
+"""An index of the identifiers that CloudTrail events may use for a stack's resources.
+
+Identifiers are hashed so that physical ids never leave the scanner.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
+from itertools import chain
+from typing import Final, Literal
+
+from pydantic import Field
+
+from driftwarden.core.model import ResourceState, SourceKind, StackId, StackState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.stacks import StackFieldsMixin
+from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.corrupt import preserve_invalid
+from driftwarden.reports.storage.keys import build_corrupt_prefix, build_resource_index_key
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.resources.skipped import should_read
+from driftwarden.resources.spec.identity import classify_id
+from driftwarden.scan.cloudtrail.attribution.events import get_resource_names
+from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
+
+_HASH_LENGTH: Final = 16
+_MAX_NAME_LENGTH: Final = 2048
+"""Maximum length of an ARN. Longer strings cannot be identifiers."""
+_SEPARATORS: Final = re.compile(r"[:/]")
+_UNIQUE_ID_FORMS: Final = ("arn", "url", "hex")
+
+HashedName = frozenset[str]
+"""Hashes that must all occur in an event for it to match."""
+
+
+class IndexedResource(ExtensibleModel):
+    """A resource's event source, event region and alternative names, each a list of hashed parts.
+
+    `parent_names` are those of the `names` that other resources can share. An index that 0.4.0 kept
+    without scanning the stack again can lack them.
+    """
+
+    key_fields = ("logical_id",)
+
+    logical_id: str
+    source: str
+    region: str
+    names: list[list[str]]
+    parent_names: list[list[str]] | None = None
+
+    def is_named(self, mentioned: frozenset[str]) -> bool:
+        """Return whether the result of `hash_mentioned_identifiers` names the resource or a parent."""
+        return any(map(mentioned.issuperset, self.names))
+
+    def is_own_name(self, mentioned: frozenset[str]) -> bool:
+        """Return whether it is known to name the resource itself."""
+        parents = self.names if self.parent_names is None else self.parent_names
+        return any(mentioned.issuperset(name) for name in self.names if name not in parents)
+
+
+class ResourceIndex(VersionedModel, StackFieldsMixin):
+    """The hashed resource identifiers of a stack, and the ARN of its scanner function."""
+
+    schema_version: Literal[1] = 1
+    stack: str
+    region: str
+    account: str
+    source: SourceKind = SourceKind.CDKD
+    scanner: str
+    resources: list[IndexedResource] = Field(default=[])
+
+
+def parse_resource_index(body: bytes, stack: StackId) -> ResourceIndex | None:
+    """Parse a stored index, or return None if it is invalid or belongs to another stack."""
+    try:
+        return _parse_index(body, stack)
+    except InvalidObjectError:
+        return None
+
+
+def _parse_index(body: bytes, stack: StackId) -> ResourceIndex:
+    index = ResourceIndex.parse(body)
+    if index.stack_id != stack or not index.scanner.startswith("arn:"):
+        raise InvalidObjectError(body)
+    return index
+
+
+def save_resource_index(bucket: ReportBucket, index: ResourceIndex) -> list[Notice]:
+    """Store the index if it changed, and return a notice if the stored one is unusable.
+
+    Raises:
+        PublishError: An S3 request failed.
+    """
+    key = build_resource_index_key(index.stack_id)
+    stored = bucket.get_body(key)
+    notices = []
+    try:
+        if stored is not None:
+            index = index.keep_unknown_fields(_parse_index(stored, index.stack_id))
+    except InvalidObjectError as error:
+        if error.is_newer:
+            message = f"s3://{bucket.name}/{key} {error}. Until then, change events start no scans."
+            return [Notice(kind="corruptObject", message=message)]
+        notice = preserve_invalid(bucket, key, error, build_corrupt_prefix(index.stack_id))
+        notices.append(notice.append("Change events may have been missed."))
+    if (body := index.to_json_bytes()) != stored:
+        bucket.put(key, body)
+    return notices
+
+
+def build_resource_index(state: StackState, *, account: str, scanner: str) -> ResourceIndex:
+    """Index the scannable resources of a stack.
+
+    Args:
+        state: The stack's recorded state.
+        account: Id of the stack's AWS account.
+        scanner: ARN of the Lambda function to invoke when an event matches.
+    """
+    records = [record for record in state.records.values() if _is_scannable(record)]
+    own_names = {record.logical_id: frozenset(_hash_own_names(record)) for record in records}
+    by_identifier = _index_by_identifier(records)
+    parent_names = {
+        record.logical_id: frozenset(_hash_unique_parts(record))
+        .union(*_iter_parent_names(record, by_identifier, own_names))
+        .difference(own_names[record.logical_id])
+        for record in records
+    }
+    return ResourceIndex(
+        stack=state.ref.name,
+        region=state.ref.region,
+        account=account,
+        source=state.ref.source,
+        scanner=scanner,
+        resources=[
+            IndexedResource(
+                logical_id=record.logical_id,
+                source=get_event_source(record.resource_type),
+                region=get_event_region(record.resource_type, state.ref.region),
+                names=sorted(map(sorted, own_names[record.logical_id] | parent_names[record.logical_id])),
+                parent_names=sorted(map(sorted, parent_names[record.logical_id])),
+            )
+            for record in records
+        ],
+    )
+
+
+def hash_mentioned_identifiers(value: object) -> frozenset[str]:
+    """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
+    short = [text for text in iter_strings(value) if len(text) <= _MAX_NAME_LENGTH]
+    parts = {part for text in short for part in (text, *text.split(":"), *_SEPARATORS.split(text)) if part}
+    return _hash_name(*parts)
+
+
+def _hash_name(*parts: str) -> HashedName:
+    """Return the truncated SHA-256 hashes that represent these identifiers in the index."""
+    # IAM, RDS and Route 53 accept names in any case, and Route 53 with or without the final dot.
+    texts = (part.lower().removesuffix(".").encode("utf-8", "surrogatepass") for part in parts)
+    return frozenset(hashlib.sha256(text).hexdigest()[:_HASH_LENGTH] for text in texts)
+
+
+def _is_scannable(record: ResourceState) -> bool:
+    return bool(record.physical_id) and should_read(record.resource_type)
+
+
+def _hash_own_names(record: ResourceState) -> Iterator[HashedName]:
+    """Hash the physical id, its composite parts and the ARNs. Other attributes may be secret."""
+    parts = record.physical_id.split("|")
+    if len(parts) > 1:
+        yield _hash_name(*filter(None, parts))
+    yield from map(_hash_name, _iter_identifiers(record))
+
+
+def _hash_unique_parts(record: ResourceState) -> Iterator[HashedName]:
+    """A request can omit the other parts of an id, or have them as numbers, as with a rule's ports."""
+    unique = (part for part in re.split(r"[|,]", record.physical_id) if classify_id(part) in _UNIQUE_ID_FORMS)
+    return map(_hash_name, chain(*map(get_resource_names, unique)))
+
+
+def _iter_identifiers(record: ResourceState) -> Iterator[str]:
+    yield from get_resource_names(record.physical_id)
+    for value in record.attributes.values():
+        if isinstance(value, str) and value.startswith("arn:"):
+            yield value
+
+
+def _index_by_identifier(records: list[ResourceState]) -> Mapping[tuple[str, str], str]:
+    """Map each `(event source, identifier)` to a logical id."""
+    return {
+        (get_event_source(record.resource_type), text): record.logical_id
+        for record in records
+        for text in _iter_identifiers(record)
+    }
+
+
+def _iter_parent_names(
+    record: ResourceState,
+    by_identifier: Mapping[tuple[str, str], str],
+    own_names: Mapping[str, frozenset[HashedName]],
+) -> Iterator[frozenset[HashedName]]:
+    """Yield the names of parent resources; for example, a write to a queue can change its policy.
+
+    A parent is a resource of the same service that the properties refer to. A composite id already includes
+    its parent.
+    """
+    if "|" in record.physical_id:
+        return
+    source = get_event_source(record.resource_type)
+    parent_ids = filter(None, (by_identifier.get((source, text)) for text in iter_strings(record.properties)))
+    yield from (own_names[name] for name in parent_ids)

@@ -1,0 +1,183 @@
+"""Reads the writes in CloudTrail event history, for marks, authors and side effects."""
+
+from __future__ import annotations
+
+import json
+import math
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from datetime import timedelta
+from functools import cached_property
+from typing import Any, Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.timestamps import Window, parse_timestamp, shift_timestamp, subtract_windows
+from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
+from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
+from driftwarden.scan.cloudtrail.marks import RegionMarks
+
+MAX_PAGES: Final = 200
+"""An hour and the overlap take 125 pages at 5,000 records an hour."""
+REQUEST_INTERVAL_SECONDS: Final = 1.0
+"""Half of the quota of two requests per second per account and region (LookupEvents API reference)."""
+_MAX_NAME_SEARCHES: Final = 15
+EVENT_RETENTION: Final = timedelta(days=90)
+
+Record = Mapping[str, Any]
+"""A CloudTrail record. Its request parameters can contain secrets, so it is never stored."""
+
+
+class EventHistoryError(Exception):
+    """Event history could not be read. The message says why."""
+
+
+class _BudgetExceededError(EventHistoryError):
+    """A window has more pages than the budget or the deadline allows."""
+
+
+class EventHistory:
+    """Reads one account's event history. All reads share the budget. Use one instance for each thread.
+
+    Args:
+        clients: Clients for the account.
+        deadline: No request starts after this `time.monotonic` value.
+        load_marks: Returns what the runs of fleets have read, in any account. Called on first use.
+    """
+
+    def __init__(
+        self,
+        clients: Clients,
+        deadline: float = math.inf,
+        load_marks: Callable[[], Iterable[RegionMarks]] = tuple,
+    ) -> None:
+        self.clients, self._deadline, self._load_marks = clients, deadline, load_marks
+        self._read: dict[str, list[Window]] = defaultdict(list)
+        self._records: dict[str, dict[str, Record]] = defaultdict(dict)
+        self._searched: set[tuple[str, Window]] = set()
+        self._error: EventHistoryError | None = None
+        self._next_request = 0.0
+        self._pages = 0
+
+    def iter_writes(
+        self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
+    ) -> Iterator[Record]:
+        """Yield the configuration changes that a region logged in a window, newest first.
+
+        Args:
+            region: The region that logs the events.
+            window: The time to search, of which CloudTrail keeps at most 90 days.
+            max_pages: The budget, which includes the pages that were read before.
+            name: Search only for this resource. CloudTrail indexes only some events by resource.
+
+        Raises:
+            EventHistoryError: This or an earlier request failed, or the budget was exceeded.
+        """
+        key, value = ("ResourceName", name) if name else ("ReadOnly", "false")
+        request: dict[str, Any] = {
+            "LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}],
+            "StartTime": parse_timestamp(max(window[0], shift_timestamp(window[1], -EVENT_RETENTION))),
+            "EndTime": parse_timestamp(window[1]),
+            "MaxResults": 50,
+        }
+        while self._pages < max_pages:
+            response = self._send(region, request)
+            yield from filter(is_configuration_change, map(_parse_record, response.get("Events", [])))
+            if not response.get("NextToken"):
+                return
+            request["NextToken"] = response["NextToken"]
+        raise _BudgetExceededError(f"Event history has more than {max_pages} pages of writes")
+
+    def list_writes(
+        self,
+        resource_type: str,
+        region: str,
+        window: Window,
+        *,
+        names: Iterable[str] = (),
+        max_pages: int = MAX_PAGES,
+        skips_latest: bool = False,
+    ) -> tuple[list[Record], bool]:
+        """Return the writes that can concern a resource type, without reading any time twice.
+
+        The times at which a run saw no write to the type's service are skipped too.
+
+        Args:
+            resource_type: The type, such as `AWS::SQS::Queue`.
+            region: The stack's region.
+            window: The time to search.
+            names: If the window exceeds the budget, one page of the writes to each of these is added.
+            max_pages: See `iter_writes`.
+            skips_latest: Also skip the writes that the last run may not have seen.
+
+        Returns:
+            The records, which can include those of other services, and whether they are complete.
+
+        Raises:
+            EventHistoryError: This or an earlier request failed.
+        """
+        source, home = get_event_source(resource_type), get_event_region(resource_type, region)
+        # Cloud Control logs a write to a global service in the caller's region.
+        regions, is_complete = dict.fromkeys((home, region)), True
+        for place in regions:
+            marks = self._marks.get(place)
+            idle = marks.list_idle_windows(source, skips_latest=skips_latest) if marks else []
+            for part in reversed(subtract_windows(window, [*idle, *self._read[place]])):
+                if self._collect(place, part, max_pages):
+                    self._read[place].append(part)
+                else:
+                    is_complete = False
+        for name in () if is_complete else names:
+            if (name, window) not in self._searched and len(self._searched) < _MAX_NAME_SEARCHES:
+                self._searched.add((name, window))
+                self._collect(home, window, self._pages + 1, name)
+        records = (record for place in regions for record in self._records[place].values())
+        return [r for r in records if window[0] <= r.get("eventTime", window[0]) < window[1]], is_complete
+
+    def _collect(self, region: str, window: Window, max_pages: int, name: str = "") -> bool:
+        """Keep the records of a search in memory, and return whether it was complete."""
+        try:
+            for record in self.iter_writes(region, window, max_pages, name):
+                self._records[region][str(record.get("eventID") or record)] = record
+        except _BudgetExceededError:
+            return False
+        return True
+
+    @cached_property
+    def _marks(self) -> dict[str, RegionMarks]:
+        with suppress(PublishError):  # Without marks, the whole window is read.
+            return {m.region: m for m in self._load_marks() if m.account == self.clients.account_id}
+        return {}
+
+    def _send(self, region: str, request: Mapping[str, Any]) -> Mapping[str, Any]:
+        if self._error:
+            raise self._error
+        if time.monotonic() >= self._deadline:
+            raise _BudgetExceededError("Event history could not be read in time")
+        time.sleep(max(0.0, self._next_request - time.monotonic()))
+        self._next_request = time.monotonic() + REQUEST_INTERVAL_SECONDS
+        self._pages += 1
+        try:
+            return self.clients.retrying_client("cloudtrail", region).lookup_events(**request)
+        except (BotoCoreError, ClientError) as error:
+            code = get_error_code(error) or type(error).__name__
+            advice = "allow cloudtrail:LookupEvents" if code in ACCESS_DENIED_CODES else "try again later"
+            self._error = EventHistoryError(f"CloudTrail lookup failed ({code}); {advice}")
+            raise self._error from error
+
+
+def _parse_record(event: Mapping[str, Any]) -> Record:
+    """Decode an event's record. If it is malformed, the event's summary still names the call."""
+    with suppress(ValueError, RecursionError):
+        if isinstance(record := json.loads(event.get("CloudTrailEvent", "")), dict):
+            return record
+    return {
+        "eventID": event.get("EventId"),
+        "eventSource": event.get("EventSource"),
+        "eventName": event.get("EventName"),
+    }

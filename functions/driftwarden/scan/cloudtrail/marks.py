@@ -1,0 +1,101 @@
+"""Marks: what a run keeps of the writes in event history, and which resources they apply to.
+
+A write marks its service. The mark applies to a stack until a scan that started later has read the service.
+Routine EC2 traffic has narrower marks, because most stacks read something from EC2.
+"""
+
+import re
+import zlib
+from collections.abc import Mapping
+from typing import Any, Final
+
+from pydantic import Field
+
+from driftwarden.core.formatting.timestamps import Window, shift_timestamp, subtract_windows
+from driftwarden.core.json_model import Timestamp
+from driftwarden.core.model import ResourceState
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.versioned import ExtensibleModel
+from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.scan.cloudtrail.attribution.operations import (
+    EC2,
+    EC2_MANAGERS,
+    is_invoked_by,
+    is_routine_ec2_call,
+)
+from driftwarden.scan.cloudtrail.event_sources import (
+    CLOUD_CONTROL,
+    list_event_sources,
+    list_read_actions,
+    list_written_sources,
+)
+
+_ANY_INSTANCE: Final = "ec2:instances"
+"""The mark of the resources that read or refer to an instance, a network interface or a volume."""
+_INSTANCE_READ: Final = re.compile(r"ec2:Describe(Instances|NetworkInterfaces|Snapshots|Volumes)")
+_INSTANCE_ID: Final = re.compile(r"(i|eni|vol)-[0-9a-f]+")
+_ID_GROUPS: Final = 64
+"""Ids share marks, so that a region's marks stay few and hold no request value."""
+
+
+class RegionMarks(ExtensibleModel):
+    """What the event history of one account and region has shown. It has no request parameters.
+
+    Attributes:
+        read_until: End of the last window.
+        event_ids: The writes that the next window repeats.
+        services: When a new write was last seen, by `eventSource` or narrower mark.
+        unknown_at: When a window was last missing or incomplete, which marks every service.
+        problem: Why the last window is incomplete.
+        covered: The time that consecutive runs have read completely. None in 0.4.0.
+        writes: A few windows that contain all writes of that time, by `eventSource`.
+    """
+
+    key_fields = ("account", "region")
+
+    account: str
+    region: str
+    read_until: Timestamp
+    event_ids: list[str] = Field(default=[])
+    services: dict[str, str] = Field(default={})
+    unknown_at: str = ""
+    problem: str = ""
+    covered: tuple[Timestamp, Timestamp] | None = None
+    writes: dict[str, list[tuple[Timestamp, Timestamp]]] = Field(default={})
+
+    @property
+    def warning(self) -> str:
+        """A sentence about `problem`, or "" if there is none."""
+        effect = f"Each run scans all resources that {self.region} logs for account {self.account}"
+        return self.problem and f"{effect}. {self.problem}."
+
+    def list_idle_windows(self, source: str, *, skips_latest: bool) -> list[Window]:
+        """Return the times without a write to a service. `skips_latest` counts unseen writes as none."""
+        if not self.covered:
+            return []
+        end = "~" if skips_latest else shift_timestamp(self.covered[1], -EVENT_HISTORY_LAG)
+        writes = [*self.writes.get(source, ()), *self.writes.get(CLOUD_CONTROL, ())]
+        return subtract_windows((self.covered[0], end), writes)
+
+
+def list_record_marks(record: Mapping[str, Any]) -> set[str]:
+    """Return the marks that a configuration change sets."""
+    if not is_routine_ec2_call(record):
+        return list_written_sources(record)
+    # A request can name only a part of an instance, such as its network interface, whose id no stack records.
+    # These AWS services change only their own parts.
+    others = set() if is_invoked_by(record, EC2_MANAGERS) else {_ANY_INSTANCE}
+    return _list_id_marks(record.get("requestParameters")) | others
+
+
+def list_resource_marks(resource: ResourceState) -> set[str]:
+    """Return the marks after which a resource must be read again."""
+    sources = list_event_sources(resource.resource_type)
+    ids = _list_id_marks([resource.physical_id, resource.properties]) if EC2 in sources else set()
+    reads_instances = any(map(_INSTANCE_READ.fullmatch, list_read_actions(resource.resource_type)))
+    return {*sources, *ids, *([_ANY_INSTANCE] if ids or reads_instances else ())}
+
+
+def _list_id_marks(value: object) -> set[str]:
+    ids = filter(None, map(_INSTANCE_ID.fullmatch, iter_strings(value)))
+    return {f"ec2:{found[1]}-{zlib.crc32(found[0].encode()) % _ID_GROUPS}" for found in ids}

@@ -1,0 +1,1 @@
+"""Turn differences into findings: rate them, apply rules and acceptances, and redact them."""

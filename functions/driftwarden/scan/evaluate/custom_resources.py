@@ -1,0 +1,58 @@
+"""Find the custom resources that may have made a change. Only their handlers know what they do."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from functools import cached_property
+from typing import Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.sdk_values import updates_resource
+from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.skipped import has_unknown_effects
+from driftwarden.resources.spec.sdk_calls import list_sdk_calls
+from driftwarden.scan.evaluate.mentions import StackNames, list_names
+
+_READ: Final = re.compile(r"(?:admin|batch)?(?:get|list|describe|head)")
+
+
+class CustomResources:
+    """The custom resources of one stack whose effects are not known."""
+
+    def __init__(self, context: ComparisonContext) -> None:
+        self._context = context
+
+    def describe(self, record: ResourceState) -> str:
+        """Return which of them name a resource, or the target whose id it shares, or ""."""
+        authors = self._authors_by_target.get(record.logical_id, {})
+        if self._authors_by_target and not list_names(record):
+            for name, others in self._authors_by_target.items():
+                if self._context.siblings[name].physical_id == record.physical_id:
+                    authors = authors | others
+        names = sorted(name for name, author in authors.items() if not self._is_modeled(author, record))
+        if not names:
+            return ""
+        return f"custom resource {', '.join(names)} names {record.logical_id} and may have made this change"
+
+    @cached_property
+    def _authors_by_target(self) -> dict[str, dict[str, ResourceState]]:
+        context = self._context
+        names = StackNames(context.siblings, context.region, context.account_id or "")
+        authors: defaultdict[str, dict[str, ResourceState]] = defaultdict(dict)
+        for author in context.siblings.values():
+            if has_unknown_effects(author.resource_type):
+                inputs = {key: value for key, value in author.properties.items() if key != "ServiceToken"}
+                for target in names.list_named(inputs, author):
+                    authors[target.logical_id][author.logical_id] = author
+        return authors
+
+    def _is_modeled(self, author: ResourceState, record: ResourceState) -> bool:
+        """Return whether `author` only makes API calls that read, or that the comparison accounts for."""
+        context = self._context
+        calls = [call for call in list_sdk_calls(context) if call.record.logical_id == author.logical_id]
+        return bool(calls) and (
+            all(_READ.match(c.operation) or updates_resource(c, record, context.region) for c in calls)
+            or any(author in list_owning_siblings(record, context, p) for p in list_shared_lists(record))
+        )

@@ -1,0 +1,206 @@
+"""Rate and suppress differences by their real values, then redact them.
+
+This runs after all resources are read, because one resource can contain another's secret.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
+from itertools import groupby
+from operator import itemgetter
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind, counts_as_drift
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.ignore_rules import FileRule, RuleUsage
+from driftwarden.core.keyed_lists import make_unique
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
+from driftwarden.core.redacted import RedactedPath
+from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
+from driftwarden.findings.edits import Author
+from driftwarden.scan.evaluate.custom_resources import CustomResources
+from driftwarden.scan.evaluate.finding_ids import assign_ids
+from driftwarden.scan.evaluate.identifiers import add_identifiers
+from driftwarden.scan.evaluate.rules import RuleMatcher
+from driftwarden.scan.evaluate.unsettled import UNSETTLED_REASON, find_unsettled
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult, describe_internal_error
+from driftwarden.scan.snapshots.acceptances import AcceptanceMatcher, list_acceptances
+from driftwarden.secrets.findings import exposes_credential
+
+_NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
+_PLAINTEXT_CREDENTIAL = Severity(
+    level=SeverityLevel.HIGH, reason="a credential is stored in plaintext", rule="S-PLAINTEXT"
+)
+_UNVERIFIED_NOTE = (
+    "the expected value is no longer known, so Driftwarden cannot verify the live one: if it is correct, "
+    "accept it"
+)
+
+
+class StackEvaluator:
+    """Turns the differences of one stack into findings."""
+
+    def __init__(
+        self,
+        scanner: ResourceScanner,
+        rules: Sequence[FileRule],
+        only: ResourceSelector,
+        usage: RuleUsage,
+        find_author: Callable[[Finding], Author] | None = None,
+    ) -> None:
+        self._scanner = scanner
+        self._only = only
+        self._custom_resources = CustomResources(scanner.context)
+        self._rules = RuleMatcher(
+            rules,
+            scanner.state,
+            datetime.now(UTC).date(),
+            usage,
+            account=scanner.context.account_id or "",
+            find_author=find_author,
+        )
+        self._rater = DifferenceRater(scanner)
+        self._rules_source = rules[0].source if rules else ""
+
+    def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
+        """Return the result with rated differences, their findings and the resource's final outcome."""
+        try:
+            return self._evaluate(result)
+        except DriftwardenError:
+            raise
+        except Exception as error:
+            return self._evaluate(describe_internal_error(result.record, error))
+
+    def _evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
+        resource = result.resource
+        if not (result.differences or resource.cause or resource.gaps or is_incomplete(resource)):
+            return result
+        if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
+            reasons = (f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable)
+            reason = "; ".join(filter(None, (resource.reason, *reasons)))
+            resource = replace(
+                resource, outcome=Outcome.NOT_COMPARED, cause=NotComparedCause.REFUSED, reason=reason
+            )
+        redacted = self._scanner.resolver.redactor.redact_resource(resource)
+        resource = self._rules.acknowledge_gaps(result.record, redacted)
+        rate = partial(self._rater.classifier.rate_gap, result.record)
+        gaps = tuple(replace(gap, potential_severity=rate(gap.path)) for gap in resource.gaps)
+        differences = self._decide_all(result)
+        stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
+        findings = tuple(assign_ids(stack, list(map(result.redact, differences))))
+        is_drifted = any(f.path and counts_as_drift(f, self._scanner.policy) for f in findings)
+        parents = {
+            item.parent.path: item.parent for item in differences if item.parent and not item.is_expected
+        }
+        resource = replace(
+            resource,
+            outcome=Outcome.DRIFTED if is_drifted else resource.outcome,
+            gaps=gaps,
+            potential_severity=self._rater.classifier.get_max_level(resource.resource_type)
+            if resource.cause
+            else None,
+            lists={
+                whole.path: (whole.expected, whole.live) for whole in map(result.redact, parents.values())
+            },
+        )
+        if resource.cause or any(not d.suppression or d.suppression.is_exception for d in differences):
+            resource = add_identifiers(resource, self._scanner.state)
+        return replace(
+            result,
+            resource=self._scanner.resolver.redactor.redact_resource(resource),
+            differences=differences,
+            findings=findings,
+        )
+
+    def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
+        """Yield the warnings about the stack's tool, rules and ownership for evaluated results."""
+        found = [
+            (r.record.logical_id, item) for r in results for item in r.differences if not item.suppression
+        ]
+        if found and (tool := find_managing_tool(self._scanner.state.ref)):
+            yield tool.note
+        yield from self._rules.warnings
+        yield from self._name_buckets(results)
+        unknown = sorted(
+            {(item.is_foreign.reason, name) for name, item in found if item.is_foreign.is_unknown}
+        )
+        for reason, entries in groupby(unknown, itemgetter(0)):
+            yield f"ownership could not be checked for {', '.join(name for _, name in entries)}. {reason}"
+
+    def _name_buckets(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
+        """Any stack can have a deployment's name and outputs, so the reader must see whose files applied."""
+        findings = [finding for result in results for finding in result.findings]
+        kinds = {f.suppression.kind for f in findings if f.suppression and f.suppression.is_exception}
+        if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
+            kinds.add(SuppressionKind.RULE)
+        is_rerated = any(
+            finding.severity.built_in_level or self._scanner.trusted_accounts for finding in findings
+        )
+        if self._rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
+            yield f"findings are ignored or rated by the rules in {self._rules_source}"
+        if SuppressionKind.ACCEPTANCE in kinds and (uri := self._scanner.state.acceptances_uri):
+            yield f"findings are suppressed by the accepted values in {uri}"
+
+    def _decide_all(self, result: ResourceScanResult) -> tuple[Difference, ...]:
+        acceptances = None
+        if accepted := list_acceptances(self._scanner.state, result):
+            acceptances = AcceptanceMatcher(accepted, result, self._scanner.context)
+        decided = [
+            self._rules.apply(result, item, self._rate(result, item), acceptances)
+            for item in _assign_printed_paths(result)
+        ]
+        if all(item.is_expected for item in decided if item.kind is Kind.ADDITION):
+            # These lists would report the accepted additions a second time.
+            decided = [item for item in decided if item.path not in result.duplicate_paths]
+        return tuple(apply_selection(self._only, result.record.logical_id, item) for item in decided)
+
+    def _rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
+        record, baseline = result.record, result.resolved_baseline
+        severity = self._rater.rate(result, difference)
+        # An earlier version of a rotated secret is rated where it is found.
+        is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
+        if is_minor and baseline and exposes_credential(difference, baseline, record):
+            severity = _PLAINTEXT_CREDENTIAL
+        custom = "" if difference.is_expected else self._custom_resources.describe(record)
+        unsettled = UNSETTLED_REASON if find_unsettled(record, difference.path) else ""
+        unverified = _UNVERIFIED_NOTE if difference.is_unverified else ""
+        for note in filter(None, (unverified, describe_ownership(difference), custom, unsettled)):
+            severity = replace(severity, reason=f"{severity.reason}; {note}")
+        return severity
+
+
+def apply_selection(only: ResourceSelector, logical_id: str, difference: Difference) -> Difference:
+    """Suppress a difference that is not selected. A deleted resource is always reported."""
+    if difference.suppression or not difference.path or only.covers(logical_id, difference.printed_path):
+        return difference
+    return replace(difference, suppression=_NOT_SELECTED)
+
+
+def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
+    """Set each difference's redacted path. Paths that redaction makes equal are numbered."""
+    taken: dict[Path, set[str]] = {}
+    for difference in result.differences:
+        path = result.mask_path(difference)
+        if path and isinstance(path[-1], str):
+            keys = taken.setdefault(path[:-1], set())
+            keys.add(key := make_unique(path[-1], keys))
+            path = RedactedPath((*path[:-1], key))
+        yield replace(difference, printed_path=path)
+
+
+def describe_ownership(difference: Difference) -> str:
+    """Return how other stacks are involved in a difference, or ""."""
+    # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
+    if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
+        owner = f"stack {difference.owner_stack}" if difference.owner_stack else "another stack"
+        return f"ownership could not be checked, so {owner} may declare it"
+    if difference.owner_stack:
+        return f"stack {difference.owner_stack} declares it with another value; revert it there"
+    return ""

@@ -1,0 +1,175 @@
+"""Records each change of a rule file as a notice, once, however many stacks use the file.
+
+The scan or discovery that first sees a change adds it to the file's `RuleRecord` with a conditional write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from driftwarden.core.exclusions import Exclusion, drop_expired
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.core.ignore_rules import FileRule
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rule_file import REMINDER_INTERVALS, RuleFile
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule, rate_removal
+from driftwarden.findings.store import StoredRecord, locate_record
+from driftwarden.reports.document import Notice
+from driftwarden.reports.storage.keys import build_rule_record_key
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.evaluate.rule_checks import rate_rule
+from driftwarden.secrets.redact import Redactor
+from driftwarden.state.control import ControlStore
+
+_MAX_TEXT_LENGTH: Final = 1_200
+
+ExclusionRater = Callable[[Exclusion], tuple[SeverityLevel, str]]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RuleChangeRecorder:
+    """Keeps the record of the rule file in `control`.
+
+    Attributes:
+        corrupt_prefix: Where a corrupt record is copied to.
+        history: That of the scanned stack before the scan, if the file has its rules.
+        rate_exclusion: Returns the severity of a new exclusion and what it covers. Scanners have none, and
+            leave exclusions to the fleets.
+    """
+
+    bucket: ReportBucket
+    control: ControlStore
+    corrupt_prefix: str
+    history: FindingHistory | None = None
+    rate_exclusion: ExclusionRater | None = None
+    redactor: Redactor
+    now: datetime
+
+    def record(self, file: RuleFile) -> StoredRecord[RuleRecord]:
+        """Return the saved record, with a notice for each change of the `file` that the caller uses.
+
+        Raises:
+            PublishError: An S3 request failed. The next scan of any stack then tries again.
+            StateError: The file could not be read again.
+        """
+
+        def update(record: RuleRecord) -> RuleRecord:
+            if record.changed_at and self._is_current(record, file):
+                return record
+            # The caller's file can be older than the record. A read that follows the record's cannot.
+            record, notices = self._record_file(record, self.control.load_rule_file())
+            return record.add_notices(notices)
+
+        uri = self.control.ignore_rules_uri
+        empty = RuleRecord(uri=uri, changed_at="", rules={})
+        return (
+            locate_record(self.bucket, build_rule_record_key(uri), empty, self.corrupt_prefix)
+            .load()
+            .update(update)
+        )
+
+    def _is_current(self, record: RuleRecord, file: RuleFile) -> bool:
+        return record.invalid_etag == file.invalid_etag and (
+            file.is_lost
+            or (
+                not any(record.find_changes(_index_rules(file.rules), self.history))
+                and record.reminder_seconds == _get_reminder_seconds(file)
+                and (not self.rate_exclusion or record.exclusions == self._redact_exclusions(file))
+            )
+        )
+
+    def _record_file(self, record: RuleRecord, file: RuleFile) -> tuple[RuleRecord, list[Notice]]:
+        """Return the record of this file, and a notice for each change."""
+        notices = []
+        if file.invalid_etag not in ("", record.invalid_etag):
+            notices.append(Notice(kind="corruptObject", message=self._redact(" ".join(file.problem))))
+        if record.changed_at and file.is_lost:
+            return record.model_copy(update={"invalid_etag": file.invalid_etag}), notices
+        record, changes = self._record_rules(record, _index_rules(file.rules))
+        seconds = _get_reminder_seconds(file)
+        notices += (*changes, *_iter_reminder_notices(record.reminder_seconds, seconds))
+        exclusions = record.exclusions
+        if self.rate_exclusion:
+            exclusions = self._redact_exclusions(file)
+            notices += _iter_exclusion_notices(record.exclusions, exclusions, self.rate_exclusion)
+        update = {"invalid_etag": file.invalid_etag, "reminder_seconds": seconds, "exclusions": exclusions}
+        return record.model_copy(update=update), notices
+
+    def _record_rules(
+        self, record: RuleRecord, rules: Mapping[str, FileRule]
+    ) -> tuple[RuleRecord, list[Notice]]:
+        """Return the record with these rules, and a notice for each change."""
+        texts, now = {key: self._describe(rule) for key, rule in rules.items()}, format_timestamp(self.now)
+        if not record.changed_at:
+            record = record.model_copy(update={"changed_at": now, "rules": texts, "inherited": [*texts]})
+        added, removed = record.find_changes(rules, self.history)
+        notices = [
+            *(
+                _build_notice(
+                    f"New rule in line {rules[key].line}", texts[key], rate_rule(rules[key], rules.values())
+                )
+                for key in added
+            ),
+            *(_build_notice("Removed rule", text, rate_removal(text)) for text in removed.values()),
+        ]
+        update = {
+            "changed_at": now if notices else record.changed_at,
+            # Each scan knows other secrets, so a description stays as it was first redacted.
+            "rules": {key: record.rules.get(key, text) for key, text in texts.items()},
+            "inherited": [key for key in record.inherited if key in rules and key not in added],
+            "seen": record.add_seen([*rules, *removed]),
+        }
+        return record.model_copy(update=update), notices
+
+    def _describe(self, rule: FileRule) -> str:
+        stacks = "" if rule.stack == "*" else f" (only in stacks named {rule.stack})"
+        return self._redact(describe_rule(rule) + stacks)
+
+    def _redact(self, text: str) -> str:
+        return shorten(self.redactor.sanitize_text(text), _MAX_TEXT_LENGTH)
+
+    def _redact_exclusions(self, file: RuleFile) -> list[Exclusion]:
+        """Return those that have not expired, in the order in which they will."""
+        exclusions = sorted(drop_expired(file.exclusions, self.now), key=lambda item: item.last_day)
+        return [item.model_copy(update={"reason": self._redact(item.reason)}) for item in exclusions]
+
+
+def _iter_exclusion_notices(
+    before: Sequence[Exclusion], after: Sequence[Exclusion], rate: ExclusionRater
+) -> Iterator[Notice]:
+    old, new = ({item.patterns: item for item in items} for items in (before, after))
+    for added in (item for key, item in new.items() if key not in old or item.last_day > old[key].last_day):
+        level, extent = rate(added)
+        text = f"{added.scope} ({added.reason}). Its scans and alerts stop. {extent}"
+        yield _build_notice("Extended exclusion" if added.patterns in old else "New exclusion", text, level)
+    for removed in (item for key, item in old.items() if key not in new):
+        yield _build_notice("Ended exclusion", removed.scope, SeverityLevel.LOW)
+
+
+def _get_reminder_seconds(file: RuleFile) -> dict[SeverityLevel, int]:
+    return {level: int(interval.total_seconds()) for level, interval in file.reminders.items()}
+
+
+def _iter_reminder_notices(*settings: Mapping[SeverityLevel, int]) -> Iterator[Notice]:
+    """Yield a notice for each interval that is longer in the second of two settings."""
+    for level, default in REMINDER_INTERVALS.items():
+        old, new = (seconds.get(level, default.total_seconds()) / 3600 for seconds in settings)
+        if new > old:
+            text = f"{level} findings, from {round(old, 2):,g} to {round(new, 2):,g} hours"
+            severity = SeverityLevel.HIGH if level.is_at_least(SeverityLevel.HIGH) else SeverityLevel.LOW
+            yield _build_notice("Longer reminder interval", text, severity)
+
+
+def _index_rules(rules: Sequence[FileRule]) -> dict[str, FileRule]:
+    """Return the rules by id. A repeated rule has its last position, at which an override takes effect."""
+    indexed = {identify_rule(rule): rule for rule in rules}
+    return dict(sorted(indexed.items(), key=lambda item: item[1].number))
+
+
+def _build_notice(change: str, text: str, level: SeverityLevel) -> Notice:
+    return Notice(kind="rulesChanged", message=f"{change}: {text}", severity=level)

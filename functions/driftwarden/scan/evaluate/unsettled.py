@@ -1,0 +1,70 @@
+"""Properties that a failed cdkd update may have changed. A difference there is not a manual edit."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.findings import Gap
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.secrets.aliases import get_aliases
+
+UNSETTLED_REASON: Final = "a failed deploy may have changed it"
+_ADVICE: Final = "deploy again, or run `driftwarden drift` with --accept or --revert"
+
+
+def find_unsettled(record: ResourceState, path: Path) -> set[str]:
+    """Return the unsettled properties that determine a path, such as `Code` for `CodeSha256`."""
+    if not (record.unsettled and path):
+        return set()
+    spec, name = get_declaration(record.resource_type), str(path[0])
+    sources = spec.derived_from.get(name, ()) if spec else ()
+    return {name, *get_aliases(record.resource_type, name), *sources} & {*record.unsettled}
+
+
+def exclude_unsettled(result: ResourceScanResult) -> ResourceScanResult:
+    """Return the result with a fixable gap in place of the differences in each unsettled property."""
+    found = (item.path for item in result.differences if not item.suppression)
+    paths = sorted({path[:1] for path in found if find_unsettled(result.record, path)})
+    if not paths:
+        return result
+    gaps = [gap for gap in result.resource.gaps if gap.path not in paths]
+    gaps += (Gap(path=path, reason=f"{UNSETTLED_REASON}; {_ADVICE}", fixable=True) for path in paths)
+    kept = tuple(item for item in result.differences if item.suppression or item.path[:1] not in paths)
+    return replace(result, differences=kept, resource=replace(result.resource, gaps=tuple(gaps)))
+
+
+def find_settled(result: ResourceScanResult, handled: Collection[Path]) -> set[str]:
+    """Return the unsettled properties whose differences are all among the `handled` (redacted) paths.
+
+    One without a difference stays unsettled, because the update may have changed a value that is not read.
+    """
+    remaining = {item.printed_path for item in result.differences if not item.is_expected} - {*handled}
+    settled, unsettled = (
+        {name for path in paths for name in find_unsettled(result.record, path)}
+        for paths in (handled, remaining)
+    )
+    return settled - unsettled
+
+
+def clear_unsettled(original: Mapping[str, Any], settled: Mapping[str, Collection[str]]) -> dict[str, Any]:
+    """Return a copy of a state document without the marks of the `settled` properties, by logical id."""
+    document = copy.deepcopy(dict(original))
+    for logical_id, names in settled.items():
+        if not names:
+            continue
+        row = document["resources"][logical_id]
+        row["unsettledProperties"] = [name for name in row["unsettledProperties"] if str(name) not in names]
+        items = row.get("unsettledItems")
+        # A key is a path, such as `Replicas[eu-west-1].GlobalSecondaryIndexes`.
+        row["unsettledItems"] = isinstance(items, dict) and {
+            key: value for key, value in items.items() if key.replace("[", ".").split(".")[0] not in names
+        }
+        for field in ("unsettledProperties", "unsettledItems"):
+            if not row[field]:
+                del row[field]
+    return document

@@ -1,0 +1,1 @@
+"""Scan one resource: resolve its expected values, read it, and compare the two."""

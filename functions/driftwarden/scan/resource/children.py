@@ -1,0 +1,53 @@
+"""Add a resource's undeclared children to the result of comparing its properties."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from driftwarden.core.findings import Kind
+from driftwarden.resources.spec.children import ParentType
+from driftwarden.scan.resource.additions import AdditionScan
+
+if TYPE_CHECKING:
+    from driftwarden.scan.resource.scanner import ResourceScanResult
+
+
+def scan_children(
+    result: ResourceScanResult, children: AdditionScan, parent_type: ParentType, *, keeps_lists: bool
+) -> ResourceScanResult:
+    """List the children of a resource, and return its result with their additions and gaps.
+
+    Args:
+        result: The comparison of the resource's own properties.
+        children: The scan to run.
+        parent_type: The declaration of the resource's type.
+        keeps_lists: Whether to also report a list property that differs only by the additions.
+    """
+    reported = {item.path[0] for item in result.differences if not item.suppression}
+    skipped = {gap.path for gap in result.resource.gaps}
+    collections = [
+        collection
+        for collection in parent_type.children
+        if collection.unless_reported not in reported and (collection.name,) not in skipped
+    ]
+    children.run(collections)
+    duplicates = children.find_duplicates(parent_type.children)
+    keeps_duplicates = keeps_lists and (children.failures or children.additions)
+    differences = [
+        item
+        for item in result.differences
+        if item.path not in duplicates
+        or (keeps_duplicates and item.kind is Kind.MODIFIED and not item.suppression)
+    ]
+    differences += (addition.difference for addition in children.additions.values())
+    differences += children.foreign
+    if children.failures:
+        duplicates = frozenset()  # The list may have an addition that was not listed.
+    return replace(
+        result,
+        resource=children.add_gaps(result.resource),
+        differences=tuple(differences),
+        children=children,
+        duplicate_paths=duplicates,
+    )

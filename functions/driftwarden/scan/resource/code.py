@@ -1,0 +1,201 @@
+"""Compare the code of Lambda functions with the asset or inline text in their templates."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import cache, partial
+from typing import Any, Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+from urllib3.exceptions import HTTPError
+
+from driftwarden.aws.denials import format_config_advice
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.compare.coverage import WRITE_ONLY_REASON
+from driftwarden.compare.explain import Decision, Verdict
+from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.findings import Gap, Source
+from driftwarden.core.model import ResourceState, StateOrigin
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.unknown_values import has_unknown
+from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, hash_asset, match_inline_code
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.definitions import is_missing_object
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.secrets.digests import digest_declaration
+
+CODE_HASH: Final = "CodeSha256"
+_CODE: Final = ("Code",)
+_LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
+_SKIPPED_REASON: Final = (
+    "CloudFormation adds a file of this name, so only a scanner notices later changes to it"
+)
+_RULE: Final = "The deployed package is compared with the template's code, as CodeSha256."
+_MAX_SKIPPED: Final = 10
+_MAX_WORKERS: Final = 4
+_MAX_SECONDS: Final = 120
+"""No download starts after this time. The next scan checks the remaining functions."""
+_DEPLOYMENT_MARGIN: Final = timedelta(minutes=10)
+"""How long the rest of a deployment, such as a custom resource, may go on to update a function."""
+_MODIFIED_REASON: Final = (
+    "the function changed between its deploy and its first snapshot, so deploy its code again, or "
+)
+
+
+def verify_code(
+    scanner: ResourceScanner,
+    results: Sequence[ResourceScanResult],
+    earlier: Mapping[str, CodeCheck | None],
+    watched: Collection[str] = (),
+) -> list[ResourceScanResult]:
+    """Return the results with their functions' code checked, unless it already is. Only strict scans check.
+
+    Args:
+        scanner: The scanner of the stack.
+        results: Unevaluated results. The check replaces what the snapshot says about the code.
+        earlier: The checks of earlier scans by logical id, which make most downloads unnecessary.
+        watched: The logical ids of the functions whose replaced code a snapshot would show. A denied
+            download does not make their scan incomplete.
+    """
+    deadline = time.monotonic() + _MAX_SECONDS
+
+    def verify(result: ResourceScanResult) -> ResourceScanResult:
+        record = result.record
+        check = CodeCheck(declaration=digest_declaration(record, _CODE))
+        stored = earlier.get(record.logical_id)
+        check = stored if stored and stored.declaration == check.declaration else check
+        try:
+            return _add_difference(result, _update_check(scanner.access, result, check, deadline))
+        except (BotoCoreError, ClientError, ValueUnavailable, HTTPError) as error:
+            if check is not stored and _is_modified(result, scanner.state.origin):
+                check = check.model_copy(update={"was_modified": True})
+            gap = _build_gap(error, record, check, is_watched=record.logical_id in watched)
+            return _replace_gaps(replace(result, code_check=check), [gap])
+
+    pending = [result for result in results if scanner.policy.strict and _needs_check(result)]
+    with ThreadPoolExecutor(_MAX_WORKERS) as pool:
+        verified = {result.record.logical_id: result for result in pool.map(verify, pending)}
+    return [verified.get(result.record.logical_id, result) for result in results]
+
+
+def _needs_check(result: ResourceScanResult) -> bool:
+    if (
+        result.record.resource_type != "AWS::Lambda::Function"
+        or result.code_hash is None
+        or result.code_check
+    ):
+        return False
+    code = result.record.properties.get("Code")
+    return isinstance(code, Mapping) and ("ZipFile" in code or code.keys() >= {"S3Bucket", "S3Key"})
+
+
+def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
+    """Return whether a function's code or configuration changed after its deployment."""
+    modified = result.read_context and result.read_context.get("main.LastModified", "")
+    deployed = result.record.deployed_at or (
+        origin.last_modified and datetime.fromisoformat(origin.last_modified)
+    )
+    return bool(modified and deployed and datetime.fromisoformat(modified) > deployed + _DEPLOYMENT_MARGIN)
+
+
+def _update_check(
+    access: ReadAccess, result: ResourceScanResult, check: CodeCheck, deadline: float
+) -> CodeCheck:
+    record, code = result.record, result.record.properties["Code"]
+    get_function = cache(
+        partial(access.request, "lambda", "GetFunction", {"FunctionName": record.physical_id}, access.region)
+    )
+    live = result.code_hash or get_function()["Configuration"][CODE_HASH]
+    is_outdated = check.files_digest and check.skipped_files is None and live == check.expected_hash
+    is_known = live in (check.live_hash, check.expected_hash) and not is_outdated
+    if is_known or (check.expected_hash and "ZipFile" not in code):
+        return check.model_copy(update={"live_hash": live})
+    if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE, record.no_echo_leaves):
+        raise ValueUnavailable("its declaration contains a reference or an unknown value")
+    if time.monotonic() > deadline:
+        raise ValueUnavailable("the time for downloads ran out", fixable=True)
+    if "ZipFile" in code:
+        return _check_inline(access, check, str(code["ZipFile"]), get_function())
+    expected, written_at = hash_asset(access, code)
+    if expected != live and written_at > datetime.fromisoformat(
+        get_function()["Configuration"]["LastModified"]
+    ):
+        raise ValueUnavailable("the asset was overwritten after the function was last updated")
+    return check.model_copy(update={"live_hash": live, "expected_hash": expected})
+
+
+def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Mapping[str, Any]) -> CodeCheck:
+    """Compare files, because an archive contains timestamps and so has no predictable hash."""
+    live, match = function["Configuration"][CODE_HASH], None
+    if function["Configuration"]["CodeSize"] <= MAX_INLINE_BYTES:
+        if not (url := function.get("Code", {}).get("Location", "")).startswith("http"):
+            raise ValueUnavailable("Lambda returned no link to the package")
+        match = match_inline_code(download_package(access, url, live), text)
+    if match and check.files_digest in ("", match[0]):
+        update = {"expected_hash": live, "files_digest": match[0], "skipped_files": match[1][:_MAX_SKIPPED]}
+        check = check.model_copy(update=update)
+    return check.model_copy(update={"live_hash": live})
+
+
+def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceScanResult:
+    path = (CODE_HASH,)
+    differences = [item for item in result.differences if item.path != path]
+    if check.live_hash != check.expected_hash:
+        expected = check.expected_hash or "the template's inline code"
+        differences.append(
+            Difference(
+                path=path, expected=expected, live=check.live_hash, source=Source.TEMPLATE, revertible=False
+            )
+        )
+    skipped = [Gap(path=(*_CODE, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
+    result = replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+    others = (item for item in result.decisions if not overlaps(item.path, (_CODE, path)))
+    checked = (Decision(item, Verdict.EXPLAINED, _RULE) for item in (_CODE, path))
+    return replace(result, decisions=(*others, *checked))
+
+
+def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+    """Lambda does not return the location of the code, so it is a gap until the code was checked."""
+    others = [gap for gap in result.resource.gaps if gap.fixable or gap.path[:1] != _CODE]
+    unchecked = sorted(result.record.properties["Code"].keys() - _LOCATION)
+    others += (Gap(path=(*_CODE, name), reason=WRITE_ONLY_REASON) for name in unchecked)
+    return replace(result, resource=replace(result.resource, gaps=(*others, *gaps)))
+
+
+def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_watched: bool) -> Gap:
+    """No setting can open a vendor's bucket, so a denial is accepted if a snapshot watches the code."""
+    reason = f"compared only with the snapshot of an earlier scan, if any, because {_describe(error)}"
+    if not _is_denied_asset(error):
+        return Gap(path=_CODE, reason=reason, fixable=_can_retry(error))
+    bucket = record.properties["Code"]["S3Bucket"]
+    advice = f"allow s3:GetObject on {bucket}; {format_config_advice('asset_buckets', [bucket])}"
+    reason += f"; {_MODIFIED_REASON if is_watched and check.was_modified else ''}{advice}"
+    return Gap(path=_CODE, reason=reason, fixable=check.was_modified or not is_watched)
+
+
+def _is_denied_asset(error: Exception) -> bool:
+    is_download = isinstance(error, ClientError) and error.operation_name == "GetObject"
+    return is_download and get_error_code(error) in ACCESS_DENIED_CODES and not is_missing_object(error)
+
+
+def _can_retry(error: Exception) -> bool:
+    """Return whether a request failed, rather than showing that the code cannot be compared."""
+    if isinstance(error, ValueUnavailable):
+        return error.fixable
+    return not (is_missing_object(error) or get_error_code(error) == "InvalidObjectState")
+
+
+def _describe(error: Exception) -> str:
+    if isinstance(error, ValueUnavailable):
+        return str(error)
+    if not isinstance(error, ClientError):
+        return f"a download failed ({type(error).__name__})"
+    if is_missing_object(error):
+        return f"the asset no longer exists ({get_error_code(error)})"
+    return f"{error.operation_name} failed with {get_error_code(error)}"

@@ -1,0 +1,60 @@
+"""Combine and separate the scan results for the copies of a policy that has several targets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Path
+from driftwarden.core.policy_copies import DOCUMENT, get_target, is_in_document
+
+if TYPE_CHECKING:
+    from driftwarden.scan.resource.scanner import ResourceScanResult
+
+
+def merge_copies(result: ResourceScanResult, copies: dict[str, ResourceScanResult]) -> ResourceScanResult:
+    """Return a resource's result with the differences of each copy, in place of those of its one document."""
+    differences = [item for item in result.differences if not is_in_document(item.path)]
+    secret_values = dict.fromkeys(result.secret_values)
+    for target, copy in copies.items():
+        differences += assign_target(copy.differences, target)
+        secret_values |= dict.fromkeys(copy.secret_values)
+    return replace(result, differences=tuple(differences), secret_values=tuple(secret_values), copies=copies)
+
+
+def assign_target(differences: Iterable[Difference], target: str) -> list[Difference]:
+    """Return the differences in the document, as those of one target's copy."""
+    return [replace(item, target=target) for item in differences if is_in_document(item.path)]
+
+
+def isolate_copy(result: ResourceScanResult, target: str) -> ResourceScanResult:
+    """Return the result as if the policy had only this target. For "", keep the differences of no copy."""
+    own = tuple(replace(item, target="") for item in result.differences if item.target == target)
+    return replace(result.select_copy(target), differences=own, copies={})
+
+
+def has_unequal_copies(result: ResourceScanResult) -> bool:
+    """Return whether no single document in a template or in cdkd's state could describe all copies."""
+    return len(_list_equal_copies(result)) < len(result.copies)
+
+
+def _list_equal_copies(result: ResourceScanResult) -> list[str]:
+    """Return the targets whose copy equals the document in `result.live`."""
+    document = (result.live or {}).get(DOCUMENT)
+    return [target for target, copy in result.copies.items() if copy.live and copy.live[DOCUMENT] == document]
+
+
+def find_target(result: ResourceScanResult, path: Path) -> str:
+    """Return the target of an earlier finding from its redacted path, or "" if it is outside the document."""
+    if not is_in_document(path):
+        return ""
+    printed = get_target(path)
+    if not printed:
+        # Release 0.5.0 reported only the copy in `result.live`.
+        return next(iter(_list_equal_copies(result)), "")
+    for target in result.copies:
+        if get_target(result.mask_path(Difference(path=(DOCUMENT,), target=target))) == printed:
+            return target
+    return printed

@@ -1,0 +1,55 @@
+"""Rates the differences of a stack by their real values, with its trusted accounts."""
+
+from __future__ import annotations
+
+from functools import cache, cached_property, partial
+from typing import TYPE_CHECKING, Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.fallback import fall_back_to
+from driftwarden.core.model import UNKNOWN, Severity, SeverityLevel
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+
+if TYPE_CHECKING:
+    from driftwarden.compare.severity.classify import StackClassifier
+
+_UNRATED: Final = Severity(
+    level=SeverityLevel.HIGH, reason="an internal error prevented the rating, so check this edit", rule=""
+)
+
+
+def _get_unrated(*_args: object, **_kwargs: object) -> Severity:
+    return _UNRATED
+
+
+class DifferenceRater:
+    """Gives the built-in severity. The rule file's overrides are applied later, by `scan/evaluate/rules.py`."""
+
+    def __init__(self, scanner: ResourceScanner) -> None:
+        self._scanner = scanner
+
+    @fall_back_to(_get_unrated)
+    def rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
+        """Return the severity of a difference in a scanned resource."""
+        record, baseline = result.record, result.resolved_baseline
+        declared, live = baseline.values if baseline else record.properties, result.live or {}
+        # A rule is rated as a whole: a secret address range decides what its changed port means.
+        declared = {key: live.get(key, item) if item is UNKNOWN else item for key, item in declared.items()}
+        rated = difference.unhashed or difference
+        return self.classifier.classify(rated, record.resource_type, declared, result.differences)
+
+    def is_critical(self, result: ResourceScanResult, difference: Difference) -> bool:
+        """Return whether a difference is too severe to assume that a deploy made it."""
+        severity = self.rate(result, difference)
+        return severity is _UNRATED or severity.level is SeverityLevel.CRITICAL
+
+    @cached_property
+    def classifier(self) -> StackClassifier:
+        """The stack's classifier."""
+        # Imported lazily because there are many rules and most scans find no drift.
+        from driftwarden.compare.severity.classify import StackClassifier
+
+        scanner, account = self._scanner, self._scanner.context.account_id
+        trusted = {account, *scanner.trusted_accounts} if account else ()
+        list_members = cache(partial(scanner.list_members, account or ""))
+        return StackClassifier(scanner.state.records, trusted, list_members)

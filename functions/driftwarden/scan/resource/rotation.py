@@ -1,0 +1,47 @@
+"""Tell a copy of a secret's earlier version from a value that someone wrote."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Properties, SecretText, Severity, SeverityLevel, StackState
+from driftwarden.core.property_paths import iter_strings, overlaps
+from driftwarden.scan.resource.expected import ExpectedState
+from driftwarden.secrets import LiveResolver, ReferenceResolver, resolve_baseline
+
+_ROTATED: Final = Severity(
+    level=SeverityLevel.LOW,
+    reason="the secret rotated and this copy has an earlier version; a revert writes the current one, "
+    "but deploying an unchanged resource does not",
+    rule="S-ROTATED",
+)
+
+
+def rate_rotated_copies(
+    differences: list[Difference],
+    expected: ExpectedState,
+    live: Properties,
+    *,
+    state: StackState,
+    resolver: ReferenceResolver,
+    context: ComparisonContext,
+) -> list[Difference]:
+    """Set the severity of the differences that disappear if references resolve to earlier versions."""
+    copies = [
+        item
+        for item in differences
+        if any(isinstance(text, SecretText) for text in iter_strings(item.expected))
+    ]
+    texts = list(iter_strings([item.live for item in copies]))
+    if not (texts and isinstance(resolver, LiveResolver)):
+        return differences
+    if not (earlier := resolver.find_earlier_versions(expected.record, state, texts)):
+        return differences
+    baseline = resolve_baseline(expected.record, state, resolver, overrides=earlier)
+    remaining = [item.path for item in replace(expected, baseline=baseline).compare(live, context)]
+    return [
+        item if overlaps(item.path, remaining) else replace(item, severity=_ROTATED) for item in differences
+    ]

@@ -1,0 +1,392 @@
+"""Scan one resource: resolve its baseline, read it and compare."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from functools import partial
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps, is_editable
+from driftwarden.compare.elements import get_property
+from driftwarden.compare.explain import Decision
+from driftwarden.core.advice import DEPLOY_CHANGE
+from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import ValueUnavailable, log_internal_error
+from driftwarden.core.findings import DriftPolicy, Finding, Gap, GapCause, Kind, ResourceResult, Source
+from driftwarden.core.model import (
+    DeletedResource,
+    LiveResource,
+    NotComparedCause,
+    Outcome,
+    Path,
+    Properties,
+    ReadFailure,
+    ResourceState,
+    StackState,
+    UnsupportedResource,
+)
+from driftwarden.core.policy_copies import DOCUMENT
+from driftwarden.core.property_paths import is_within, iter_strings, replace_value
+from driftwarden.core.redacted import RedactedPath
+from driftwarden.resources.registry import find_parent_type, find_recreation
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.scan.read.api import create_read_context, run_read
+from driftwarden.scan.read.children import AccountListings, ChildReadContext
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.definitions import download_definition
+from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
+from driftwarden.scan.read.unmodeled import list_unmodeled_gaps
+from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
+from driftwarden.scan.read.unread_fields import drop_unread_fields
+from driftwarden.scan.resource.additions import AdditionScan
+from driftwarden.scan.resource.children import scan_children
+from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confirm_outputs
+from driftwarden.scan.resource.expansion import expand_record
+from driftwarden.scan.resource.expected import ExpectedStateBuilder
+from driftwarden.scan.resource.foreign_policies import check_foreign_policies
+from driftwarden.scan.resource.hashing import is_hashed, to_display_value
+from driftwarden.scan.resource.policy_copies import merge_copies
+from driftwarden.scan.resource.rotation import rate_rotated_copies
+from driftwarden.scan.resource.schedules import find_added_schedules
+from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
+from driftwarden.secrets import (
+    ReferenceResolver,
+    ResolvedBaseline,
+    build_finding,
+    register_live_secrets,
+    resolve_baseline,
+)
+from driftwarden.secrets.findings import mask_path
+from driftwarden.secrets.moved import mask_moved_secrets
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceScanResult:
+    """The differences of one resource, with the data behind them. Contains secrets: never store it.
+
+    `resolved_baseline`, `live` and `read_context` are None if nothing was compared. `scan/evaluate/evaluation.py`
+    rates the differences and sets `findings` and the outcome DRIFTED.
+
+    Attributes:
+        record: The resource's state, with the expected values as its baseline (see `scan/resource/expected.py`).
+        findings: The redacted `differences`, in the same order.
+        copies: For a policy with several targets, the result of comparing each copy, by target.
+        duplicate_paths: The lists that differ only by children which are also reported as additions.
+        used_prefetch: Whether the result relies on prefetched or inferred responses.
+        code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
+        code_check: Set once the code was compared with the template (see `scan/resource/code.py`).
+        is_failure_checked: Whether `scan/snapshots/failed_stacks.py` has removed what a failed operation explains.
+        decisions: Why the other values are not differences, if the scanner `records_decisions`.
+        removal_blocker: Why the resource's undeclared values must not be removed, or "".
+        secret_values: The live values at secret paths.
+        without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
+        snapshot_changes: All changes since the scanner's capture, even if the scan found them too.
+        ended_acceptances: Ids of the acceptances whose end the snapshot records.
+    """
+
+    record: ResourceState
+    resource: ResourceResult
+    differences: tuple[Difference, ...] = ()
+    findings: tuple[Finding, ...] = ()
+    resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
+    live: Properties | None = field(default=None, repr=False)
+    read_context: ReadContext | None = field(default=None, repr=False)
+    children: AdditionScan | None = field(default=None, repr=False)
+    copies: Mapping[str, ResourceScanResult] = field(default_factory=dict, repr=False)
+    duplicate_paths: frozenset[Path] = frozenset()
+    used_prefetch: bool = False
+    code_hash: str | None = None
+    code_check: CodeCheck | None = None
+    is_failure_checked: bool = False
+    decisions: tuple[Decision, ...] = field(default=(), repr=False)
+    removal_blocker: str = ""
+    secret_values: tuple[str, ...] = field(default=(), repr=False)
+    without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
+    snapshot_changes: tuple[Difference, ...] = field(default=(), repr=False)
+    ended_acceptances: frozenset[str] = field(default=frozenset(), repr=False)
+
+    @property
+    def is_unchanged(self) -> bool:
+        """Whether AWS returned every expected value unchanged, and no undeclared ones."""
+        return (
+            self.resolved_baseline is not None
+            and self.resource.cause is self.resolved_baseline.cause
+            and all(difference.suppression for difference in self.differences)
+            and all(gap.reason != NOT_RETURNED_REASON for gap in self.resource.gaps)
+        )
+
+    def select_copy(self, target: str) -> ResourceScanResult:
+        """Return the result with the expected and live values of a target's copy, if there is such a copy."""
+        if copy := self.copies.get(target):
+            return replace(self, record=copy.record, resolved_baseline=copy.resolved_baseline, live=copy.live)
+        return self
+
+    def redact(self, difference: Difference) -> Finding:
+        """Return the finding for a difference of this resource."""
+        if not difference.revertible:
+            expected, live = to_display_value(difference.expected), to_display_value(difference.live)
+            difference = replace(
+                difference, expected=expected, live=live, revertible=self.may_restore(difference)
+            )
+        own = self.select_copy(difference.target)
+        return build_finding(difference, own.resolved_baseline or ResolvedBaseline(values={}), own.record)
+
+    def may_restore(self, difference: Difference) -> bool:
+        """Return whether a revert may undo a deletion, or a change that only the snapshot shows."""
+        resource_type, path = self.record.resource_type, difference.path
+        if not path:
+            return find_recreation(resource_type) is not None
+        prop = get_property(resource_type, path)
+        is_setting = path[0] in prop.rules.schema.root.properties and not prop.read_only
+        if not is_setting or path not in (change.path for change in self.snapshot_changes):
+            return False
+        known = [prop.get_default(resource=self.live), difference.live, "", "true", "false"]
+        texts = {*iter_strings(difference.expected)} - {*iter_strings(known)}
+        return not is_hashed(difference.expected) and all(
+            text.isdigit() or prop.shape.has_enum_value(text, difference.expected) for text in texts
+        )
+
+    def mask_path(self, difference: Difference) -> RedactedPath:
+        """Return the path of a difference without secrets."""
+        return mask_path(difference, self.resolved_baseline or ResolvedBaseline(values={}), self.record)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceScanner:
+    """Reads and compares the resources of one stack. Thread-safe.
+
+    See `ScanSettings` for the options. `definitions` caches the objects read from S3.
+    `accepted_captures` is the result of `find_accepted_captures` if the scan follows cdkd.
+    """
+
+    state: StackState
+    access: ReadAccess
+    resolver: ReferenceResolver
+    context: ComparisonContext
+    policy: DriftPolicy
+    accepted_captures: Mapping[str, Sequence[Path]] = field(default_factory=dict)
+    removes_additions: bool = False
+    records_decisions: bool = False
+    allows_partial_reads: bool = False
+    list_members: Callable[[str], Collection[str]] = lambda _: ()
+    trusted_accounts: Collection[str] = ()
+    account_listings: AccountListings = field(default_factory=AccountListings)
+    definitions: dict[str, str] = field(default_factory=dict, repr=False)
+
+    def expand(self, record: ResourceState) -> tuple[ResourceState, tuple[Gap, ...]]:
+        """Apply `expand_record`. cdkd records no time per resource, so that of its state is used."""
+
+        def download(location: Mapping[str, str]) -> str:
+            saved_at = self.state.origin.last_modified
+            deployed_at = record.deployed_at or (datetime.fromisoformat(saved_at) if saved_at else None)
+            if (key := repr((location, deployed_at))) not in self.definitions:
+                self.definitions[key] = download_definition(self.access, location, deployed_at)
+            return self.definitions[key]
+
+        return expand_record(record, self.context, download)
+
+    def detect_drift(
+        self, record: ResourceState, prefetched: PrefetchedResponses | None = None
+    ) -> ResourceScanResult:
+        """Scan a resource like `scan_resource`, but keep only what a report needs, to save memory."""
+        result = self.scan_resource(record, prefetched)
+        result = result if result.differences else replace(result, resolved_baseline=None, live=None)
+        return replace(result, read_context=None, children=None)
+
+    def scan_resource(
+        self, record: ResourceState, prefetched: PrefetchedResponses | None = None
+    ) -> ResourceScanResult:
+        """Read a resource and compare it with its baseline.
+
+        Args:
+            record: The resource's state.
+            prefetched: Batch responses, trusted only if they show no change. If None, every call is sent
+                directly.
+
+        Returns:
+            The unrated differences and the data behind them. Any exception gives `notCompared`.
+        """
+        try:
+            expanded, gaps = self.expand(record)
+            result = self._scan(expanded, prefetched)
+            if gaps and result.live is not None:
+                ordered = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
+                found = {gap.path: gap for gap in ordered}
+                result = replace(result, resource=replace(result.resource, gaps=tuple(found.values())))
+            result = self._scan_children(result, batched=prefetched is not None)
+        except Exception as error:
+            result = describe_internal_error(record, error)
+        return result
+
+    def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
+        if record.baseline_refused:
+            reason = f"cdkd imported it without a capture; to record one, {DEPLOY_CHANGE}"
+            return build_uncompared_result(record, NotComparedCause.BASELINE_REFUSED, reason)
+        resolved = resolve_baseline(record, self.state, self.resolver, live={})
+        if error := record.id_error:
+            reason = f"the resource cannot be located: {error.reason}"
+            cause = NotComparedCause.READ_FAILED if error.fixable else error.cause
+            return build_uncompared_result(record, cause, reason)
+        if record.resource_type == NESTED_STACK_TYPE:
+            return build_uncompared_result(record, Outcome.SKIPPED, "a nested stack has its own report")
+        read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
+        read_context.allows_partial_read = self.allows_partial_reads
+        if prefetched is None:
+            return self._read_and_compare(record, resolved, read_context)
+        read_context.prefetch_cache = PrefetchCache(prefetched)
+        result = self._read_and_compare(record, resolved, read_context)
+        used_prefetch = read_context.prefetch_cache.used
+        if used_prefetch and not result.is_unchanged:
+            read_context.prefetch_cache.invalidate()
+            result, used_prefetch = self._read_and_compare(record, resolved, read_context), False
+        read_context.prefetch_cache = None
+        return replace(result, used_prefetch=used_prefetch)
+
+    def _scan_children(self, result: ResourceScanResult, *, batched: bool) -> ResourceScanResult:
+        parent_type = find_parent_type(result.record.resource_type)
+        if parent_type is None or self.policy.undeclared == "ignore":
+            return result
+        if result.read_context is None or result.live is None or result.resolved_baseline is None:
+            return result
+        listings = self.account_listings if batched else None
+        read = ChildReadContext(parent_type, result.read_context, result.live, listings)
+        children = AdditionScan(read, result.resolved_baseline, self.context)
+        # cdkd reports the list, so it stays unless the additions take its place.
+        keeps_lists = self.policy.undeclared != "drift" and not self.removes_additions
+        return scan_children(result, children, parent_type, keeps_lists=keeps_lists)
+
+    def _read_and_compare(
+        self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext
+    ) -> ResourceScanResult:
+        match run_read(read_context):
+            case LiveResource(properties, policy_copies):
+                result = self._build_result(record, resolved, properties, read_context)
+                if schedules := find_added_schedules(read_context, result.differences, self.context):
+                    context = replace(self.context, siblings={**self.context.siblings, **schedules})
+                    scanner = replace(self, context=context)
+                    return scanner._build_result(record, resolved, properties, read_context)
+                return self._compare_copies(result, policy_copies, record, resolved, read_context)
+            case DeletedResource():
+                deletion = Difference(path=(), kind=Kind.DELETED, source=Source.TEMPLATE, revertible=False)
+                return replace(build_uncompared_result(record, Outcome.DELETED), differences=(deletion,))
+            case UnsupportedResource() if record.is_located_by_output:
+                return build_uncompared_result(record, Outcome.NOT_SUPPORTED, UNCERTAIN_LOCATION)
+            case UnsupportedResource(reason):
+                return build_uncompared_result(record, Outcome.NOT_SUPPORTED, reason)
+            case ReadFailure() as failure:
+                return _describe_failed_read(record, failure)
+
+    def _compare_copies(
+        self,
+        result: ResourceScanResult,
+        documents: Mapping[str, object],
+        record: ResourceState,
+        resolved: ResolvedBaseline,
+        read: ReadContext,
+    ) -> ResourceScanResult:
+        """Compare each copy of a policy that has several targets."""
+        if not documents or result.live is None:
+            return result
+        # cdkd captures one document. An accepted edit in it is not expected of the other copies.
+        scanner = replace(self, accepted_captures={})
+        copies = {}
+        for target, document in documents.items():
+            live = replace_value(result.live, (DOCUMENT,), document)
+            copies[target] = scanner._build_result(record, resolved, live, read)
+            if copies[target].live is None:  # An output may have named the wrong target.
+                return copies[target]
+        return merge_copies(result, copies)
+
+    def _build_result(
+        self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
+    ) -> ResourceScanResult:
+        resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
+        resolved = resolve(record) if resolved.is_provisional else resolved
+        secret_values = register_live_secrets(live, record, resolved)
+        try:
+            read_context.record = confirm_outputs(record, live, self.context, resolve)
+        except ValueUnavailable as error:
+            return build_uncompared_result(record, Outcome.NOT_SUPPORTED, str(error))
+        record, dropped = drop_unread_fields(read_context, live)
+        if dropped or record.current_outputs:
+            resolved = resolve(record)
+        accepted = self.accepted_captures.get(record.logical_id, ())
+        builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
+        expected = builder.build(record, resolved)
+        decisions: list[Decision] | None = [] if self.records_decisions else None
+        resolved, differences = expected.baseline, expected.compare(live, self.context, decisions)
+        modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
+        filled = fill_unmodeled_fields(read_context, resolved.values, live, modified)
+        if filled is not live:
+            live, differences = filled, expected.compare(filled, self.context, decisions)
+        differences = rate_rotated_copies(
+            differences, expected, live, state=self.state, resolver=self.resolver, context=self.context
+        )
+        unread: list[Gap] = []
+        if self.policy.strict:
+            differences, unread = check_foreign_policies(differences, self.access, self.context)
+        unread += find_gaps(expected.record, live, [item.path for item in differences])
+        unread += list_unmodeled_gaps(read_context)
+        unread += [gap for gap in dropped if not is_within(gap.path, (other.path for other in unread))]
+        if self.policy.undeclared == "ignore":
+            differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
+        denied = list_denied_gaps(live, read_context)
+        cause = NotComparedCause.REFUSED if denied else resolved.cause
+        editable = filter(partial(is_editable, record.resource_type), resolved.masked)
+        masked = (Gap(path=path, cause=GapCause.MASKED) for path in editable)
+        resource = ResourceResult(
+            logical_id=record.logical_id,
+            resource_type=record.resource_type,
+            outcome=Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED,
+            cause=cause,
+            reason="; ".join(filter(None, (resolved.reason, *(gap.reason for gap in denied)))),
+            references_unresolved=resolved.cause is not None,
+            withheld_paths=list_withheld_paths(live, read_context),
+            unknown_paths=resolved.list_unknown_paths(),
+            gaps=(*masked, *resolved.gaps, *denied, *unread),
+        )
+        return ResourceScanResult(
+            record=expected.record,
+            resource=resource,
+            differences=tuple(differences),
+            resolved_baseline=mask_moved_secrets(resolved, record.resource_type, live),
+            secret_values=secret_values,
+            live=live,
+            read_context=read_context,
+            decisions=tuple(decisions or ()),
+            code_hash=read_context.get("main.CodeSha256", ""),
+        )
+
+
+def describe_internal_error(record: ResourceState, error: Exception) -> ResourceScanResult:
+    """Log a bug, and return its resource as not compared, so that the stack's other findings still alert."""
+    summary = log_internal_error(log, f"comparing {record.logical_id} ({record.resource_type}) failed", error)
+    reason = f"the comparison failed with an internal error ({summary}); report a bug if this persists"
+    return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason)
+
+
+def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
+    result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
+    if is_withheld_read(failure, record.resource_type):
+        return replace(result, resource=replace(result.resource, withheld_paths=((),)))
+    return result
+
+
+def build_uncompared_result(
+    record: ResourceState, why: Outcome | NotComparedCause, reason: str = ""
+) -> ResourceScanResult:
+    """Return the result for a resource whose properties were not compared. A cause means NOT_COMPARED."""
+    resource = ResourceResult(
+        logical_id=record.logical_id,
+        resource_type=record.resource_type,
+        outcome=why if isinstance(why, Outcome) else Outcome.NOT_COMPARED,
+        cause=why if isinstance(why, NotComparedCause) else None,
+        reason=reason,
+    )
+    return ResourceScanResult(record=record, resource=resource)

@@ -1,0 +1,106 @@
+"""Read resources outside a partial scan, and in related stacks, to learn which values are secret.
+
+A NoEcho value or a manually added password exists only in AWS. A copy of it in a selected resource can be
+masked only if the resource that identifies it as a secret is read too.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from driftwarden.core.errors import StateError
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.model import ResourceState, StackRef, StackState
+from driftwarden.core.property_paths import iter_nodes
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.scan.resource.jobs import scan_resources
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.secrets import LiveResolver
+from driftwarden.secrets.collect import collect_recorded_credentials
+from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
+from driftwarden.secrets.references import may_contain_secrets
+
+log = logging.getLogger(__name__)
+
+MAX_EXTRA_READS: Final = 500
+"""CloudFormation's limit of resources per stack. Larger stacks may not be readable in one invocation."""
+
+
+def read_recorded_sources(scanner: ResourceScanner, only: ResourceSelector) -> None:
+    """Register the live secrets of unselected resources whose state has a mask, reference or credential."""
+    _read(scanner, list(filter(_has_secrets, _list_unselected(scanner, only))))
+
+
+def read_other_sources(
+    scanner: ResourceScanner, only: ResourceSelector, results: Sequence[ResourceScanResult]
+) -> None:
+    """Register the live secrets of related stacks and unselected resources, if `results` may hold one."""
+    if not _has_free_text(results):
+        return
+    read_relatives(scanner)
+    if only:
+        others = [record for record in _list_unselected(scanner, only) if not _has_secrets(record)]
+        others.sort(key=lambda record: "Environment" not in record.baseline)
+        _read(scanner, others[:MAX_EXTRA_READS])
+
+
+def list_relatives(state: StackState) -> Mapping[StackRef, Callable[[], StackState]]:
+    """Return a loader for each other stack with the same root stack. Raises StateError."""
+    has_nested = any(record.resource_type == NESTED_STACK_TYPE for record in state.records.values())
+    return state.list_relatives() if has_nested or len(state.ref.lineage) > 1 else {}
+
+
+def read_relatives(scanner: ResourceScanner) -> None:
+    """Register the live secrets of the stacks with the same root stack, once per redactor."""
+    ref, sources = scanner.state.ref, scanner.resolver.redactor.sources
+    if ("live", ref.root) in sources:
+        return
+    sources.add(("live", ref.root))
+    try:
+        for state in (load() for load in list_relatives(scanner.state).values()):
+            context = replace(scanner.context, stack=state.ref.name, siblings=state.records)
+            records = list(filter(_has_secrets, state.records.values()))
+            _read(replace(scanner, state=state, context=context), records)
+    except StateError as error:
+        log.warning("Not all stacks related to %s were searched for secrets: %s", ref.name, error)
+
+
+def register_unneeded_secrets(
+    resolver: LiveResolver, scanners: Sequence[ResourceScanner], found: Sequence[Sequence[ResourceScanResult]]
+) -> None:
+    """Try to fetch the secrets that no comparison needs, if a result could contain a copy of one."""
+    if any(map(_has_free_text, found)):
+        for scanner in scanners:
+            resolver.register_stack_secrets(scanner.state)
+
+
+def _list_unselected(scanner: ResourceScanner, only: ResourceSelector) -> list[ResourceState]:
+    return [record for name, record in scanner.state.records.items() if not only.includes(name)]
+
+
+def _read(scanner: ResourceScanner, records: list[ResourceState]) -> None:
+    """Scan the resources for the effect on the redactor, and discard their findings."""
+    if records:
+        selector = ResourceSelector(paths={record.logical_id: () for record in records})
+        scan_resources([scanner], ResourceScanner.detect_drift, None, selector)
+
+
+def _has_secrets(record: ResourceState) -> bool:
+    return may_contain_secrets(record) or bool(collect_recorded_credentials(record))
+
+
+def _has_free_text(results: Sequence[ResourceScanResult]) -> bool:
+    return any(
+        is_incomplete(result.resource)
+        or any(_has_long_text((d.path[1:], d.expected, d.live)) for d in result.differences)
+        for result in results
+    )
+
+
+def _has_long_text(value: Any) -> bool:
+    nodes = iter_nodes(value, include_keys=True)
+    return any(isinstance(node, str | int | float) and len(str(node)) >= MIN_SECRET_LENGTH for node in nodes)

@@ -1,0 +1,208 @@
+"""Match findings against acceptances, and find the acceptances that ended.
+
+Like an ignore rule, an acceptance sees a finding as reports print it, and can only suppress it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.children import matches_definition
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import (
+    get_element,
+    get_property,
+    is_list_element,
+    replace_element,
+    unwrap_pair,
+)
+from driftwarden.compare.path_index import PathIndex
+from driftwarden.compare.rules import get_type_rules
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import ABSENT, Acceptance, Path, StackState
+from driftwarden.core.policy_copies import add_target, get_target, remove_target
+from driftwarden.core.property_paths import iter_nodes, overlaps
+from driftwarden.core.redacted import get_parent_path
+from driftwarden.core.unknown_values import has_masked
+from driftwarden.scan.resource.hashing import is_keyed
+from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.secrets.findings import strip_fingerprints
+
+
+class AcceptanceMatcher:
+    """Applies the acceptances of one resource."""
+
+    def __init__(
+        self, acceptances: Sequence[Acceptance], result: ResourceScanResult, context: ComparisonContext
+    ) -> None:
+        self._result, self._context = result, context
+        self._acceptances = acceptances
+        self._type = result.record.resource_type
+        self._index = PathIndex(("", item.path, item) for item in acceptances)
+        self._by_hash = {item.hash: item for item in acceptances if item.hash}
+
+    def suppress(self, difference: Difference, finding: Finding) -> Suppression | None:
+        """Return the suppression of a difference whose live value is accepted. `finding` is its redaction."""
+        if difference.target:
+            return self._suppress_copy(difference, finding)
+        if (acceptance := self._find(difference, finding)) is None:
+            return None
+        return Suppression(
+            kind=SuppressionKind.ACCEPTANCE,
+            by=acceptance.accepted_by,
+            at=acceptance.accepted_at,
+            reason=acceptance.reason,
+            expires=acceptance.expires,
+        )
+
+    def _find(self, difference: Difference, finding: Finding) -> Acceptance | None:
+        # A value can be masked in one scan and not in the next.
+        same = self._by_hash.get(finding.value_hash)
+        if same and (finding.is_masked or has_masked([*same.path, same.value])):
+            return same
+        related = list(self._index.find("", self._type, finding.path))
+        nearby = [item for item in related if overlaps(item.path, [finding.path])]
+        if finding.kind is Kind.ADDITION and not nearby:
+            # `drift --accept` puts a bus's policy into cdkd's state. Its statements are then additions.
+            return next((item for item in related if _contains_child(item, finding)), None)
+        if may_have_lost_attachment(finding):
+            nearby = [item for item in nearby if item.kind == finding.kind or item is same]
+        if not (nearby and finding.path):
+            return None
+        last = max(nearby, key=lambda item: item.accepted_at)
+        # Release 0.4.0 stored a secret as the snapshot's hash, or else as a mask that stands for any value.
+        if is_keyed(last.value):
+            return last if not difference.revertible and difference.live == last.value else None
+        if finding.is_masked and any(item.hash for item in nearby):
+            return None
+        return last if self._is_equivalent(self._get_accepted_value(nearby, finding), finding) else None
+
+    def _suppress_copy(self, difference: Difference, finding: Finding) -> Suppression | None:
+        """Match one copy of a policy. An acceptance of release 0.5.0 has no target, and covers any copy."""
+        targets = ("", get_target(finding.path))
+        own = [
+            replace(item, path=remove_target(item.path))
+            for item in self._acceptances
+            if get_target(item.path) in targets
+        ]
+        matcher = AcceptanceMatcher(own, self._result, self._context)
+        path = get_parent_path(finding.path)  # The last segment is the target.
+        return matcher.suppress(replace(difference, target=""), replace(finding, path=path))
+
+    def _get_accepted_value(self, acceptances: list[Acceptance], finding: Finding) -> Any:
+        """Return the accepted value at a finding's path. A list is reported as a whole or by element."""
+        if exact := [item for item in acceptances if item.path == finding.path]:
+            return exact[-1].value
+        values = replace_element(self._type, {}, finding.path, _normalize(finding.expected))
+        for item in acceptances:
+            values = replace_element(self._type, values, item.path, try_parse_json(item.value))
+        return get_element(self._type, values, finding.path)
+
+    def _is_equivalent(self, accepted: Any, finding: Finding) -> bool:
+        accepted, live = unwrap_pair(accepted), unwrap_pair(_normalize(finding.live))
+        if accepted == live:
+            return True
+        if finding.kind is Kind.ADDITION:
+            return self._matches_child(accepted, live, finding.path)
+        parent = get_property(self._type, finding.path[:-1])
+        is_element = is_list_element(parent, live)
+        prop = parent.element if is_element else get_property(self._type, finding.path)
+
+        def is_same(first: Any, second: Any) -> bool:
+            # Statements are normalized only as part of their policy.
+            if finding.path[-1] == "Statement" and all(is_policy({"Statement": v}) for v in (first, second)):
+                return self._differ.is_equivalent(parent, {"Statement": first}, {"Statement": second})
+            return all(self._differ.is_equivalent(prop, *pair) for pair in ((first, second), (second, first)))
+
+        # The comparison allows any value in some fields that a snapshot watches, such as `CodeSha256`.
+        return is_same(accepted, live) and not is_same(_normalize(finding.expected), live)
+
+    def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
+        """Compare an addition as far as it was read."""
+        addition = self._result.children.additions.get(path) if self._result.children else None
+        if addition and addition.child is None and isinstance(accepted, dict):
+            live = accepted | live
+        return has_masked(accepted) == has_masked(live) and matches_definition(accepted, live)
+
+    @cached_property
+    def _differ(self) -> ResourceDiffer:
+        """Compares as with a capture, so that an added field is a difference."""
+        record = replace(self._result.record, observed={}, template_paths=())
+        return ResourceDiffer.from_record(record, {}, self._context)
+
+
+def may_have_lost_attachment(finding: Finding) -> bool:
+    """Return whether a finding can be the loss of a value that another resource of the stack sets.
+
+    Its live value alone does not identify such a finding. Suppose that a custom resource gives a bucket the
+    trigger A, and someone adds B. The undeclared value is [B]. If A is then deleted, the modified value is
+    also [B].
+    """
+    if finding.kind is not Kind.MODIFIED:
+        return False
+    rules = get_type_rules(finding.resource_type)
+    return overlaps(finding.path, rules.controlled_by) and overlaps(finding.path, rules.owned_by)
+
+
+def list_acceptances(state: StackState, result: ResourceScanResult) -> list[Acceptance]:
+    """Return the acceptances that are in force for a scanned resource of a stack."""
+    stored = state.acceptances.get(result.record.logical_id, ())
+    return [item for item in stored if not item.is_redeclared and item.id not in result.ended_acceptances]
+
+
+def find_accepted_captures(state: StackState) -> dict[str, list[Path]]:
+    """Return the paths at which `drift --accept` wrote cdkd's capture, by logical id.
+
+    `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
+    """
+    paths: dict[str, list[Path]] = {}
+    for name, record in state.records.items():
+        if record.observed is None:
+            continue
+        for item in state.acceptances.get(name, ()):
+            captured = get_element(record.resource_type, record.observed, item.path)
+            if not item.is_redeclared and unwrap_pair(captured) == unwrap_pair(item.value):
+                paths.setdefault(name, []).append(item.path)
+    return paths
+
+
+def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
+    """Yield the ids of the acceptances whose path was redeclared, or has its expected value again."""
+    record, resource = result.record, result.resource
+    yield from (item.id for item in state.acceptances.get(record.logical_id, ()) if item.is_redeclared)
+    acceptances = list_acceptances(state, result)
+    if not acceptances:
+        return
+    paths = (
+        path
+        for item in result.differences
+        for path in (add_target(item.path, item.target), result.mask_path(item))
+    )
+    differing = PathIndex(("", path, path) for path in paths)
+    unwatched = [path for path in resource.unknown_paths if not overlaps(path, resource.hashed_paths)]
+    for item in acceptances:
+        # Masked keys are numbered by position.
+        path = item.path[:-1] if has_masked(item.path[-1]) else item.path
+        is_hidden = not overlaps(path, resource.hashed_paths) and any(g.hides(path) for g in resource.gaps)
+        if not (
+            is_hidden or overlaps(path, unwatched) or any(differing.find("", record.resource_type, path))
+        ):
+            yield item.id
+
+
+def _contains_child(acceptance: Acceptance, finding: Finding) -> bool:
+    """Return whether an accepted property contains an addition. A mask could stand for another secret."""
+    return not finding.is_masked and _normalize(finding.live) in iter_nodes(try_parse_json(acceptance.value))
+
+
+def _normalize(value: Any) -> Any:
+    """Return a redacted value as it is stored."""
+    return value if value is ABSENT else strip_fingerprints(to_json_value(value))

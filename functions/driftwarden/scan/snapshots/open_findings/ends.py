@@ -1,0 +1,68 @@
+"""Names how a finding ended, for example as resolved, declared or overwritten."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from driftwarden.core.evidence import Expectation
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.model import ABSENT, Outcome
+from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
+from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
+
+_NOT_DRIFT: Final = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
+_RENUMBERED: Final = FindingEnd(FindingState.RESOLVED, "its masked path is now reported under another id")
+_DELETED: Final = FindingEnd(FindingState.RESOLVED, "the resource was deleted")
+
+
+def end_unread(finding: TrackedFinding, outcome: Outcome) -> FindingEnd | None:
+    """Return the end of a finding whose resource was not read, or None if it stays open.
+
+    A missing resource is clean if CloudFormation tried to delete it (see `scan/snapshots/failed_stacks.py`).
+    """
+    if outcome is Outcome.CLEAN or (finding.path and outcome is Outcome.DELETED):
+        return _DELETED
+    return None
+
+
+def find_exception(finding: TrackedFinding, before: Expectation, now: Expectation) -> FindingEnd | None:
+    """Return the end of a finding that needs no look at its value. Ignore rules apply after this check."""
+    if not finding.path:
+        return FindingEnd(FindingState.RESOLVED)  # The deleted resource exists again.
+    is_undeclared = finding.from_snapshot or not now.declared
+    if is_undeclared and now.ignores_undeclared and not before.ignores_undeclared:
+        return FindingEnd(FindingState.IGNORED)
+    return None
+
+
+def is_reattached(before: Expectation, now: Expectation, live: LiveValue) -> bool:
+    """Return whether the deploy of an attachment, such as another stack's policy, can have written a value.
+
+    An attachment writes only its own element. It neither removes an added one nor restores a declared one.
+    """
+    has_changed = now.attachments not in ("", before.attachments)
+    return has_changed and live.value is not ABSENT and not now.declared
+
+
+def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -> FindingEnd:
+    """Name the end of a finding whose live value is explained."""
+    is_changed = case.live.is_changed
+    owner = next((item.by for item in suppressions if item.kind is SuppressionKind.OTHER_STACK), "")
+    if case.is_renumbered:
+        return _RENUMBERED
+    if owner and (is_changed is False or (case.is_redeclared and not is_changed)):
+        return FindingEnd(FindingState.DECLARED, f"{owner} declares the live value", remains_live=True)
+    if not is_changed and (case.is_redeclared or not case.finding.is_confirmed):
+        return FindingEnd(FindingState.DECLARED)
+    if is_changed is False:
+        return _NOT_DRIFT
+    is_updated = case.before.deployment not in ("", case.now.deployment)
+    if (
+        is_updated
+        or case.before.declared != case.now.declared
+        or is_reattached(case.before, case.now, case.live)
+    ):
+        return FindingEnd(FindingState.OVERWRITTEN)
+    return FindingEnd(FindingState.RESOLVED)

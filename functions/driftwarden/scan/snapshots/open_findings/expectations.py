@@ -1,0 +1,122 @@
+"""Digests the sources of expected values, and finds the resource that a finding belongs to."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
+from driftwarden.core.evidence import Expectation
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.property_paths import overlaps
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.deployments import identify_resource
+from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
+from driftwarden.state.acceptances import digest_scope
+
+
+class ExpectationBuilder:
+    """Builds the expectations of one stack. `snapshot_id` is empty if no snapshot was compared."""
+
+    def __init__(self, scanner: ResourceScanner, snapshot_id: str) -> None:
+        self._scanner, self._snapshot_id = scanner, snapshot_id
+        self._records = scanner.state.records
+        self._attachments: dict[tuple[str, str], str] = {}
+        self._deployments: dict[str, tuple[str, str]] = {}
+        self._expectations: dict[Expectation, Expectation] = {}
+
+    def build(self, result: ResourceScanResult, path: Path) -> Expectation:
+        """Return the expectation at a redacted path of a scanned resource."""
+        record = self._records[result.record.logical_id]
+        deployment, revision = self._digest_deployment(record)
+        expectation = Expectation(
+            resource=self._digest(record.physical_id),
+            declared=digest_declaration(record, path),
+            deployment=deployment,
+            revision=revision,
+            attachments=self._digest_attachments(record, str(path[0])) if path else "",
+            captured=digest_declaration(replace(record, properties=record.observed or {}), path),
+            acceptance_scope=digest_scope(record, path),
+            snapshot=self._snapshot_id,
+            identity=identify_resource(record, self._scanner.state.origin),
+            has_capture=record.observed is not None,
+            has_hash=overlaps(path, result.resource.hashed_paths),
+            ignores_undeclared=self._scanner.policy.undeclared == "ignore",
+        )
+        # The children of a collection share one object.
+        return self._expectations.setdefault(expectation, expectation)
+
+    def find_resource(self, finding: TrackedFinding) -> str | None:
+        """Return the logical id that a finding's physical resource has now, or None if the stack lacks it."""
+        own, digest = self._records.get(finding.logical_id), (finding.expectation or Expectation()).resource
+        # A physical id can be a secret in one scan and not in the next.
+        if own and digest in ("", self._digest(own.physical_id), digest_value(own.physical_id)):
+            return own.logical_id
+        matches = self._by_physical_id.get((finding.type, digest), [])
+        return matches[0].logical_id if len(matches) == 1 else None
+
+    def select_references(self, record: ResourceState) -> dict[str, Any] | None:
+        """Return the `Observation.references` of a resource."""
+        ids = self._physical_ids
+        found = {n: v for n, v in record.properties.items() if ids >= {*map(str, list_or_empty(v) or [v])}}
+        return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
+
+    def _digest_deployment(self, record: ResourceState) -> tuple[str, str]:
+        if record.logical_id not in self._deployments:
+            declared = {name: digest_declaration(record, (name,)) for name in record.properties}
+            deployment = digest_value([declared, self._digest(record.stack_tags)])
+            self._deployments[record.logical_id] = deployment, digest_revision(record)
+        return self._deployments[record.logical_id]
+
+    def _digest_attachments(self, record: ResourceState, name: str) -> str:
+        """Digest the resources in any stack that attach to a property or child collection of `record`."""
+        if not isinstance(record.properties.get(name, []), list):
+            return ""
+        if (key := (record.logical_id, name)) not in self._attachments:
+            attached = {
+                other.logical_id: other.properties
+                for identifier in (record.physical_id, str(record.attributes.get("Arn")))
+                for other in self._referrers.get(identifier, ())
+                if may_attach(other, record)
+            }
+            for foreign in find_foreign_attachments(record, name, self._scanner.state.other_stacks):
+                attached[f"{foreign.stack.name}/{foreign.logical_id}"] = foreign.properties
+            self._attachments[key] = self._digest(attached) if attached else ""
+        return self._attachments[key]
+
+    @cached_property
+    def _physical_ids(self) -> set[str]:
+        return {record.physical_id for record in self._records.values()}
+
+    @cached_property
+    def _by_physical_id(self) -> Mapping[tuple[str, str], list[ResourceState]]:
+        return group_by(self._records.values(), lambda r: (r.resource_type, digest_value(r.physical_id)))
+
+    @cached_property
+    def _referrers(self) -> Mapping[str, list[ResourceState]]:
+        referrers = defaultdict(list)
+        for record in self._records.values():
+            for text in _iter_top_level_strings(record):
+                referrers[text].append(record)
+        return referrers
+
+    def _digest(self, value: Any) -> str:
+        return digest_value(to_json_value(self._scanner.resolver.redactor.redact(value)))
+
+
+def may_attach(other: ResourceState, record: ResourceState) -> bool:
+    """Return whether `other` is another resource of the same service, as a policy is for a role."""
+    service = record.resource_type.rpartition("::")[0] + "::"
+    return other.logical_id != record.logical_id and other.resource_type.startswith(service)
+
+
+def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:
+    for value in record.properties.values():
+        yield from (item for item in (value if isinstance(value, list) else [value]) if isinstance(item, str))

@@ -1,0 +1,151 @@
+"""Tells whether a comparison that reports no difference had a known value to compare with."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.elements import get_element, get_property
+from driftwarden.compare.three_way import align_template
+from driftwarden.core.evidence import Expectation
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, iter_strings, overlaps
+from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.snapshots.capture import is_externally_managed
+from driftwarden.scan.snapshots.open_findings.expectations import may_attach
+from driftwarden.scan.snapshots.open_findings.live_values import LiveValue, get_enclosing_value
+from driftwarden.secrets import MASK, resolve_baseline
+
+
+@dataclass(frozen=True, kw_only=True)
+class UnreportedFinding:
+    """An open finding that a scan of its resource no longer reports. Contains secrets.
+
+    Attributes:
+        before: Its expectation in the last scan that showed it.
+        now: Its expectation in this scan.
+    """
+
+    finding: TrackedFinding
+    live: LiveValue
+    before: Expectation
+    now: Expectation
+    result: ResourceScanResult
+    scanner: ResourceScanner
+
+    @property
+    def is_redeclared(self) -> bool:
+        """Whether a template now says something else about the path."""
+        return (self.now.declared, self.now.attachments) != (self.before.declared, self.before.attachments)
+
+    @property
+    def is_renumbered(self) -> bool:
+        """Whether the comparison reports the entry of a masked path, but with another number or mask."""
+        paths = (item.path for item in self.result.differences if not item.suppression)
+        return MASK in self.finding.path and self.live.path in paths
+
+    def is_explained(self) -> bool:
+        """Return whether a known expected value, a default or a comparison rule explains the live value.
+
+        An unknown value matches anything and a new capture matches itself, so neither explains anything.
+        """
+        path, check = self.live.path, self.result.code_check
+        if self.before.has_hash and self.now.has_hash and self._is_unchanged("snapshot"):
+            return True
+        if path == (CODE_HASH,) and check and check.expected_hash:
+            return bool(check.expected_hash == self.live.value)
+        declared = get_enclosing_value(self.finding.type, self._resolve(self.result.record), path)
+        if _is_hidden(declared) or any(gap.hides(path) for gap in self.result.resource.gaps):
+            return False
+        is_known = self._has_same_expectation() or (
+            self._has_implied_value() if declared is ABSENT else self._has_declared_value(declared)
+        )
+        return is_known and not (declared is ABSENT and self._needs_hidden_sibling())
+
+    @property
+    def _is_captured_by_cdkd(self) -> bool:
+        return self.live.path[0] in (self.result.record.observed or ())
+
+    def _has_same_expectation(self) -> bool:
+        """Return whether the comparison used the expected value against which it reported the finding."""
+        fields = ["declared"]
+        if self.finding.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,):
+            fields += ("snapshot", "deployment", "captured", "has_capture")
+        return self._is_unchanged(*fields)
+
+    def _is_unchanged(self, *fields: str) -> bool:
+        finding, before = self.finding, self.before
+        is_unproven = finding.remains_live or (finding.observation and finding.observation.is_unproven)
+        # Version 0.4.0 keeps an older finding without an identity until a scan reports it again.
+        is_same_resource = before.identity in ("", self.now.identity)
+        return (
+            is_same_resource
+            and not is_unproven
+            and all(getattr(before, n) == getattr(self.now, n) for n in fields)
+        )
+
+    def _has_declared_value(self, declared: Any) -> bool:
+        # A snapshot reports the undeclared fields of a declared list, which the template does not explain.
+        is_partial = self.finding.from_snapshot and isinstance(declared, list | Mapping)
+        return self.live.value is not ABSENT and (self.is_redeclared or not is_partial)
+
+    def _has_implied_value(self) -> bool:
+        """Return whether an undeclared value is a default, or belongs to AWS or to another resource."""
+        path, value, live = self.live.path, self.live.value, self.result.live
+        props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
+        if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
+            return self.is_redeclared or not self._is_captured_by_cdkd
+        default = props[-1].get_default(get_value(live, path[:-1]) if path[1:] else live, live)
+        if default in (ABSENT, UNKNOWN):
+            default = get_element(self.finding.type, {path[0]: props[0].get_default(resource=live)}, path)
+        if default not in (ABSENT, UNKNOWN) and value is not ABSENT:
+            return bool(default == value)
+        # Removing the declaration is how a template says "off".
+        return not self.finding.from_snapshot and (value in (ABSENT, False) or is_deeply_empty(value))
+
+    def _needs_hidden_sibling(self) -> bool:
+        """Return whether the value is a difference without the stack's resources that have unknown values."""
+        scanner, record = self.scanner, self.result.record
+        if self.live.value is ABSENT or not self.now.attachments:
+            return False
+
+        def is_hidden(other: ResourceState) -> bool:
+            return _is_hidden(self._resolve(replace(other, observed=None)))
+
+        if not any(
+            may_attach(other, record) and is_hidden(other) for other in scanner.state.records.values()
+        ):
+            return False
+        result = scan_without(scanner, record, is_hidden)
+        paths = (item.path for item in result.differences if not item.suppression)
+        return result.live is None or overlaps(self.live.path, paths)
+
+    def _resolve(self, record: ResourceState) -> Properties:
+        """Return a resource's resolved template, with the property names of cdkd's capture."""
+        values = resolve_baseline(
+            replace(record, observed=None), self.scanner.state, self.scanner.resolver
+        ).values
+        return values if record.observed is None else align_template(record, values, record.observed)
+
+
+def scan_without(
+    scanner: ResourceScanner, record: ResourceState, is_excluded: Callable[[ResourceState], bool]
+) -> ResourceScanResult:
+    """Scan a resource again as if its stack lacked some of the resources that can attach to it."""
+    records = {
+        name: other
+        for name, other in scanner.state.records.items()
+        if not (may_attach(other, record) and is_excluded(other))
+    }
+    state, context = replace(scanner.state, records=records), replace(scanner.context, siblings=records)
+    return replace(scanner, state=state, context=context).scan_resource(records[record.logical_id])
+
+
+def _is_hidden(declared: Any) -> bool:
+    return contains_unknown(declared) or MASK in iter_strings(declared)
