@@ -16,11 +16,11 @@ from coordinate_fleet.rule_file import record_rule_file
 from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
+from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.inventory import (
     InventoryChanges,

@@ -13,8 +13,8 @@ from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.precedence import Precedence
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.collect import MAX_BYTES_PER_ACCOUNT, StoredResults
 from driftwarden.reports.display import format_levels

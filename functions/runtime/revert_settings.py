@@ -18,12 +18,12 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import GateError, StateBucketNotFound, StateNotFound, UsageError
-from driftwarden.core.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.installation import Installation, get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.stack_query import StackQuery, require_unique
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME, is_protected, list_parents

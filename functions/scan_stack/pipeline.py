@@ -12,8 +12,8 @@ from typing import Final
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import NestedStateNotFound, PublishError, StateError, StateNotFound
 from driftwarden.core.findings import StackReport
-from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import StackRef, StackState, StateOrigin
+from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.organization import load_members

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind
-from driftwarden.core.rule_file import RuleFile
+from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.store import StoredRecord, load_history
 from driftwarden.reports.storage.keys import build_corrupt_prefix

@@ -12,7 +12,7 @@ import click
 import pytest
 
 from driftwarden.cli.main import program
-from driftwarden.core.rule_file import parse_rule_file
+from driftwarden.core.rules.rule_file import parse_rule_file
 from infra.config.models import load_config
 
 ROOT: Final = Path(__file__).parents[2]

@@ -11,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.model import NotComparedCause, Outcome
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.scan.cloudtrail.attribution.effects import rate_write

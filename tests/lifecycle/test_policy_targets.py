@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.keep.eligibility import Candidate, check_candidate
 from driftwarden.keep.refusal import Refusal
 from driftwarden.scan.stack import ScanSettings

@@ -17,7 +17,7 @@ import pytest
 from driftwarden.compare.elements import iter_differing_elements
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import worker as revert_worker
 from driftwarden.remediation.model.plan import PlanContent, PlanItem

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import worker as revert_worker
 from driftwarden.remediation.model.plan import RevertStatus

@@ -13,7 +13,6 @@ from driftwarden.compare.elements import replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import (
     Acceptance,
     LiveResource,
@@ -23,6 +22,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
+from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.evidence import digest_live_value

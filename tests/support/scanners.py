@@ -21,7 +21,7 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult

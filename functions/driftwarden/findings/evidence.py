@@ -16,7 +16,6 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, GapCause, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import (
     NO_OTHER_STACKS,
     Acceptance,
@@ -26,6 +25,7 @@ from driftwarden.core.model import (
     Path,
     ResourceState,
 )
+from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.findings.model import (

@@ -9,12 +9,12 @@ from typing import Final, Literal
 
 from pydantic import AliasChoices, Field
 
-from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.rules.exclusions import Exclusion
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory

@@ -11,11 +11,11 @@ from typing import Any, Final, Literal, TypeVar
 from pydantic import Field
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef
+from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.fleet.listing import DENIED_REGION, StackListing, is_valid_ref

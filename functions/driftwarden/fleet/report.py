@@ -18,10 +18,10 @@ from pydantic import Field
 from pydantic_core import from_json
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.findings.history import FindingHistory, LastScan

@@ -9,9 +9,9 @@ from datetime import datetime, timedelta
 from driftwarden.aws.clients import Clients
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.exclusions import Exclusion, find_exclusion
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
 from driftwarden.findings.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name

@@ -11,7 +11,7 @@ from driftwarden.core.errors import RoleNotAssumed
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
-from driftwarden.core.rule_file import REMINDER_INTERVALS
+from driftwarden.core.rules.rule_file import REMINDER_INTERVALS
 from driftwarden.findings.sent import IncidentMember, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.grouping import Message, group_updates

@@ -13,8 +13,8 @@ from typing import Any, Final
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import escape_pattern, format_path
-from driftwarden.core.ignore_rules import IgnoreRule
 from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 

@@ -10,8 +10,8 @@ from typing import Final, TypeAlias
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.findings import DriftPolicy, Finding, StackReport, UndeclaredMode
-from driftwarden.core.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage, TrustedAccount
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.evaluation import StackEvaluator

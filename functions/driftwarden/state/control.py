@@ -13,7 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.model import Path, SourceKind, StackRef, StackState
-from driftwarden.core.rule_file import INVALID_FILE, RuleFile, parse_rule_file
+from driftwarden.core.rules.rule_file import INVALID_FILE, RuleFile, parse_rule_file
 from driftwarden.core.text_files import convert_to_utf8
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel

@@ -11,9 +11,9 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.exclusions import drop_expired
 from driftwarden.core.model import StackId
-from driftwarden.core.rule_file import parse_rule_file
+from driftwarden.core.rules.exclusions import drop_expired
+from driftwarden.core.rules.rule_file import parse_rule_file
 from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet, summarize
 from tests.handlers.alerts.watched_stack import (

@@ -10,9 +10,9 @@ import pytest
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import matches_path
-from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import UNKNOWN, Outcome
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.core.rules.rule_file import parse_rules
 from tests.support.scanners import make_record, scan_offline
 
 RULE = """

@@ -24,7 +24,7 @@ from driftwarden.core.model import (
     StateOrigin,
     UnsupportedResource,
 )
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
 from driftwarden.scan.read.api import read_resource

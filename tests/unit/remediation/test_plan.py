@@ -15,7 +15,7 @@ from driftwarden.core.model import (
     Properties,
     ResourceState,
 )
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.plan import PlannedResource, RefusalKind, RefusedResource
 from driftwarden.remediation.plan.planner import ResolvedStep, ResourcePlan, plan_resource

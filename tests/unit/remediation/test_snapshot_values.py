@@ -11,9 +11,9 @@ import pytest
 from driftwarden.compare.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
-from driftwarden.core.ignore_rules import RuleUsage
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import replace_value
+from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
 from driftwarden.remediation.safeguards.snapshot_values import (
     SNAPSHOT_LABEL,

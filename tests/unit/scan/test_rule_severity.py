@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.scan.evaluate.rule_checks import rate_rule
 
 

@@ -23,8 +23,8 @@ from driftwarden.core.construct_paths import find_selector, is_construct_path
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.ignore_rules import IgnoreRule
 from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings

@@ -27,11 +27,11 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
-from driftwarden.core.ignore_rules import IgnoreRule
 from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackId
 from driftwarden.core.roles import parse_role, shorten_role
-from driftwarden.core.rule_file import parse_rule_file
-from driftwarden.core.value_patterns import iter_matches
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.rules.value_patterns import iter_matches
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.store import load_history

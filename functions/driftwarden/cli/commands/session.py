@@ -17,9 +17,9 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.findings import Finding, ResourceResult, StackReport
 from driftwarden.core.formatting.names import suggest_names
-from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef, StackState
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.core.text_files import read_text
 from driftwarden.scan.read.quotas import RateLimiter

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.rule_file import INVALID_FILE
+from driftwarden.core.rules.rule_file import INVALID_FILE
 from driftwarden.findings.sent import ReminderCounts
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan

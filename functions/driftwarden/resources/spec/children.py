@@ -11,8 +11,8 @@ from typing import Any, Protocol, TypeAlias
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Properties, ResourceState, SeverityLevel
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.rules.value_patterns import iter_matches
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.core.value_patterns import iter_matches
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Call, ResourceType, Write

@@ -17,11 +17,11 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import RedactedPath
+from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.custom_resources import CustomResources

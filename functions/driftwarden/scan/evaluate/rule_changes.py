@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from driftwarden.core.exclusions import Exclusion, drop_expired
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.ignore_rules import FileRule
 from driftwarden.core.model import SeverityLevel
-from driftwarden.core.rule_file import REMINDER_INTERVALS, RuleFile
+from driftwarden.core.rules.exclusions import Exclusion, drop_expired
+from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.rules.rule_file import REMINDER_INTERVALS, RuleFile
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord, describe_rule, identify_rule, rate_removal
 from driftwarden.findings.store import StoredRecord, locate_record

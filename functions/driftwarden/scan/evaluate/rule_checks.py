@@ -13,8 +13,8 @@ from driftwarden.compare.elements import get_property, has_elements, has_pairs
 from driftwarden.compare.severity.values import LABELS
 from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
-from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule
 from driftwarden.core.model import Path, ResourceState, Severity, SeverityLevel
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.schema import get_schema
 

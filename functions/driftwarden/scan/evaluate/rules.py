@@ -24,12 +24,12 @@ from driftwarden.core.findings import (
 )
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
 from driftwarden.core.grouping import group_by
-from driftwarden.core.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import NotComparedCause, ResourceState, Severity, SeverityLevel, StackState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.roles import shorten_role
-from driftwarden.core.value_patterns import iter_scalars
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
+from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem

@@ -15,7 +15,7 @@ from driftwarden.core.model import (
     ResourceState,
     SeverityLevel,
 )
-from driftwarden.core.rule_file import parse_rules
+from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.text import format_report
 from tests.support.scanners import make_record, scan_offline

@@ -10,7 +10,7 @@ from typing import Any
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import Path, ResourceState, SeverityLevel
-from driftwarden.core.value_patterns import iter_matches, matches_value
+from driftwarden.core.rules.value_patterns import iter_matches, matches_value
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -47,12 +47,12 @@ from pydantic import (
 )
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.exclusions import Exclusion
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import has_readable_text
-from driftwarden.core.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind
 from driftwarden.core.roles import parse_role
+from driftwarden.core.rules.exclusions import Exclusion
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.settings import StringFormat
 from driftwarden.core.text_files import decode_text
 from driftwarden.core.toml_file import find_line, parse_toml

@@ -1,0 +1,1 @@
+"""The rule file: its format, and how its rules match findings."""
