@@ -19,7 +19,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.apply import worker
 from driftwarden.remediation.model.plan import PlanContent, PlanItem
 from driftwarden.remediation.write import desired
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
@@ -56,13 +56,13 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         kept = {key: value for key, value in live[name].items() if key not in update.drifted}
         live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
 
-    for module in (resource, revert_worker):
+    for module in (resource, worker):
         monkeypatch.setattr(
             module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
         )
     monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
     monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
-    monkeypatch.setattr(revert_worker, "apply_update", write)
+    monkeypatch.setattr(worker, "apply_update", write)
     monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())  # Random values make no valid request.
     return live
 
@@ -233,6 +233,6 @@ def test_check_fails_without_the_scope_limit(
     sandbox: Sandbox, cloud: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(desired, "limit_to_paths", lambda _type, _live, merged, *_: merged)
-    monkeypatch.setattr(revert_worker, "find_plan_mismatch", lambda *_: "")
+    monkeypatch.setattr(worker, "find_plan_mismatch", lambda *_: "")
     with pytest.raises(AssertionError, match="wrote unselected values"):
         check_random_revert(sandbox, cloud, "AWS::Lambda::Function", ["Environment"])

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.apply import worker
 from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.remediation.text import render_result
 from driftwarden.remediation.write import desired
@@ -105,7 +105,7 @@ def test_side_effects_are_reported_without_secrets(sandbox: Sandbox, monkeypatch
         apply_update(update)
         configure(sandbox, Timeout=3, Description=SECRET)
 
-    monkeypatch.setattr(revert_worker, "apply_update", write_with_side_effects)
+    monkeypatch.setattr(worker, "apply_update", write_with_side_effects)
     (result,) = sandbox.create_reverter().revert(sandbox.plan(), only=ONLY_LOG)
     assert result.status is RevertStatus.NOT_CONVERGED
     assert {change.path for change in result.remaining} == {("Timeout",), ("Description",)}

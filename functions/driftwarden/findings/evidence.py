@@ -1,4 +1,4 @@
-"""What a scan shows about the findings of a history. `scan/snapshots/open_findings/` has proved their ends."""
+"""What a scan shows about the findings of a history. `snapshots/open_findings/` has proved their ends."""
 
 from __future__ import annotations
 

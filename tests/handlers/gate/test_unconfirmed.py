@@ -9,8 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.apply import confirmation
-from driftwarden.remediation.apply import worker as revert_worker
+from driftwarden.remediation.apply import confirmation, worker
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.handlers.gate.conftest import approve_and_execute
@@ -28,7 +27,7 @@ def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPa
         gate.harness.s3.create_bucket(Bucket="control")
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
-    monkeypatch.setattr(revert_worker, "apply_update", lambda update: update.requests.append(None))
+    monkeypatch.setattr(worker, "apply_update", lambda update: update.requests.append(None))
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )

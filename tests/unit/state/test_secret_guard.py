@@ -219,7 +219,7 @@ def test_only_known_modules_write_into_the_state_bucket() -> None:
         str(module.relative_to(PACKAGE_ROOT))
         for package in ("state", "remediation", "secrets", "scan/read", "compare")
         for module in (PACKAGE_ROOT / package).rglob("*.py")
-        if "approval" not in module.parts and writing.search(module.read_text(encoding="utf-8"))
+        if writing.search(module.read_text(encoding="utf-8"))
     }
     assert users == {
         "state/acceptances.py",

@@ -23,7 +23,7 @@ def _get_unrated(*_args: object, **_kwargs: object) -> Severity:
 
 
 class DifferenceRater:
-    """Gives the built-in severity. The rule file's overrides are applied later, by `scan/evaluate/rules.py`."""
+    """Gives the built-in severity. The rule file's overrides are applied later, by `evaluate/rules.py`."""
 
     def __init__(self, scanner: ResourceScanner) -> None:
         self._scanner = scanner

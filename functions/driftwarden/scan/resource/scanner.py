@@ -70,18 +70,18 @@ log = logging.getLogger(__name__)
 class ResourceScanResult:
     """The differences of one resource, with the data behind them. Contains secrets: never store it.
 
-    `resolved_baseline`, `live` and `read_context` are None if nothing was compared. `scan/evaluate/evaluation.py`
+    `resolved_baseline`, `live` and `read_context` are None if nothing was compared. `evaluate/evaluation.py`
     rates the differences and sets `findings` and the outcome DRIFTED.
 
     Attributes:
-        record: The resource's state, with the expected values as its baseline (see `scan/resource/expected.py`).
+        record: The resource's state, with the expected values as its baseline (see `expected.py`).
         findings: The redacted `differences`, in the same order.
         copies: For a policy with several targets, the result of comparing each copy, by target.
         duplicate_paths: The lists that differ only by children which are also reported as additions.
         used_prefetch: Whether the result relies on prefetched or inferred responses.
         code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
-        code_check: Set once the code was compared with the template (see `scan/resource/code.py`).
-        is_failure_checked: Whether `scan/snapshots/failed_stacks.py` has removed what a failed operation explains.
+        code_check: Set once the code was compared with the template (see `code.py`).
+        is_failure_checked: Whether `snapshots/failed_stacks.py` has removed what a failed operation explains.
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
         secret_values: The live values at secret paths.
