@@ -177,32 +177,32 @@ destroy: .venv/.deploy-stamp
 	@$(PY) -m infra.manage destroy --config "$(CONFIG)" $(ARGS)
 
 emulator: $(EMULATOR_SETUP)
-	@exec $(PY) -m scripts.sandbox serve
+	@exec $(PY) -m scripts.demo.sandbox serve
 
 emulator-stack: .venv/.deploy-stamp
-	@$(PY) -m scripts.sandbox deploy
+	@$(PY) -m scripts.demo.sandbox deploy
 
 emulator-edit: .venv/.deploy-stamp
-	@$(PY) -m scripts.sandbox edit
+	@$(PY) -m scripts.demo.sandbox edit
 
 invoke: .venv/.stamp
 	@$(PY) scripts/invoke.py "$(EVENT)" $(ARGS)
 
 schemas: .venv/.stamp
-	@$(PY) -m scripts.generate_schemas
-	@$(PY) -m scripts.registry.field_coverage
-	@$(PY) -m scripts.registry.stored_reads
-	@$(PY) -m scripts.generate_editable_paths
-	@$(PY) scripts/generate_iam_arns.py
-	@$(PY) -m scripts.generate_iam_access_levels
-	@$(PY) -m scripts.generate_read_patterns
-	@$(PY) -m scripts.generate_cli_reference
-	@$(PY) -m scripts.generate_template_reference
-	@$(PY) -m scripts.generate_rule_reference
-	@$(PY) -m scripts.generate_role_reference
-	@$(PY) scripts/generate_config_reference.py
-	@$(PY) scripts/generate_type_reference.py
-	@$(PY) -m scripts.generate_json_schemas
+	@$(PY) -m scripts.generate.type_schemas
+	@$(PY) -m scripts.generate.field_coverage
+	@$(PY) -m scripts.generate.stored_reads
+	@$(PY) -m scripts.generate.editable_paths
+	@$(PY) scripts/generate/iam_arns.py
+	@$(PY) -m scripts.generate.iam_access_levels
+	@$(PY) -m scripts.generate.read_patterns
+	@$(PY) -m scripts.generate.cli_reference
+	@$(PY) -m scripts.generate.template_reference
+	@$(PY) -m scripts.generate.rule_reference
+	@$(PY) -m scripts.generate.role_reference
+	@$(PY) scripts/generate/config_reference.py
+	@$(PY) scripts/generate/type_reference.py
+	@$(PY) -m scripts.generate.json_schemas
 
 # Each step is a separate run, so that .venv gets the new versions before anything is generated.
 refresh-schemas:

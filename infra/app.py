@@ -17,12 +17,12 @@ from driftwarden.core.errors import ConfigurationError
 from .assets.bundling import TARGETS
 from .config.layout import assign_scanner_stacks
 from .config.models import DeploymentConfig, load_config
-from .stacks.fleets import FleetsStack
-from .stacks.forwarding import ForwardingStack
+from .fleet.stack import FleetsStack
+from .organization.forwarding import ForwardingStack
+from .organization.management_account import OrganizationStack
+from .organization.member_account import add_member_template
+from .shared.quotas import check_quotas
 from .stacks.main import DriftwardenStack
-from .stacks.member_account import add_member_template
-from .stacks.organization import OrganizationStack
-from .stacks.quotas import check_quotas
 from .stacks.scanners import ScannersStack
 
 DEFAULT_CONFIG = Path(__file__).parent / "watched-stacks.toml"

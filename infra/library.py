@@ -15,10 +15,10 @@ from driftwarden.core.errors import ConfigurationError
 from .approval.construct import ApprovalWorkflow
 from .assets.bundling import LAMBDA_TARGET, BuildTarget
 from .config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from .fleet.stack import FleetInfrastructure
 from .scanner.change_events import ChangeEventPipeline
 from .scanner.function import ScannerFunction
-from .stacks.base import add_code_assets, apply_tags_and_boundary
-from .stacks.fleets import FleetInfrastructure
+from .shared.stack import add_code_assets, apply_tags_and_boundary
 from .stacks.main import create_chat_topic, create_deployment_resources
 from .stacks.scanners import ScannerGroup
 

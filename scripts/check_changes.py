@@ -69,8 +69,8 @@ SUITES: Final = {
     "scan_stack": "handlers/test_",
     "scripts/install": "e2e/test_install",
     "scripts/mutation": "unit/test_mutation",
-    "scripts/registry": "registry",
-    "scripts/sandbox.py": "e2e/test_deployment_lifecycle",
+    "scripts/generate": "registry",
+    "scripts/demo/sandbox.py": "e2e/test_deployment_lifecycle",
     "scripts/smoke": "e2e/test_smoke recordings/smoke",
     "stop_executions": "handlers/test_stop_executions",
 }

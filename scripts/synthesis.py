@@ -105,7 +105,7 @@ def synthesize(
     import aws_cdk as cdk
 
     from infra.app import build_app
-    from infra.stacks.quotas import check_quotas
+    from infra.shared.quotas import check_quotas
 
     flags = json.loads((ROOT / "cdk.json").read_text())["context"]
     context = {**flags, "config": str(config), "target": target, "aws:cdk:bundling-stacks": []}

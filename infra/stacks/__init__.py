@@ -1,1 +1,1 @@
-"""The CloudFormation stacks of a deployment."""
+"""The main stack of a deployment, and the stacks that hold the scanners of listed stacks."""

@@ -28,15 +28,15 @@ from ..iam.nag import suppress_wildcard_arns
 from ..iam.names import build_name_pattern
 from ..iam.scanner import get_urgent_topic_name
 from ..iam.users import UserPolicies
+from ..organization.hub_reverter import add_hub_reverter
 from ..scanner.change_events import ChangeEventPipeline
 from ..scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
 from ..shared.context import DeploymentResources
 from ..shared.dead_letter_queue import DeadLetterQueue
 from ..shared.key import EncryptionKey
 from ..shared.reports_bucket import ReportStorage
+from ..shared.stack import DeploymentStack, add_code_assets
 from ..shared.topics import ChatTopic, NotificationTopic, OwnerTopics
-from .base import DeploymentStack, add_code_assets
-from .hub_reverter import add_hub_reverter
 
 
 def create_deployment_resources(

@@ -15,7 +15,7 @@ from ..scanner.monitoring import ScannerAlarms
 from ..scanner.schedule import ScanSchedule, SchedulerRole
 from ..scanner.settings import add_stack_settings
 from ..shared.context import FunctionResources
-from .base import DeploymentStack, add_code_assets
+from ..shared.stack import DeploymentStack, add_code_assets
 from .main import DriftwardenStack
 
 

@@ -16,7 +16,7 @@ from cdk_nag import AwsSolutionsChecks
 from driftwarden.core.errors import ConfigurationError
 
 from ..assets.bundling import LAMBDA_TARGET, TARGETS, BuildTarget, DependencyBundler, SourceBundler
-from ..stacks.quotas import check_quotas
+from ..shared.quotas import check_quotas
 from .grants import bind_grants
 from .merge import merge_templates
 from .names import TEMPLATE_FILE

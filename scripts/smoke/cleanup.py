@@ -12,11 +12,11 @@ from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import Item
+from scripts.demo.walkthrough import ProgressPrinter
 from scripts.install.stacks import Stack, StackFailed
 from scripts.polling import poll
 from scripts.smoke.names import RunNames
 from scripts.smoke.results import Result, Verdict
-from scripts.walkthrough import ProgressPrinter
 
 _BUCKET_SECONDS: Final = 120
 _MIN_KEY_WAITING_DAYS: Final = 7

@@ -13,12 +13,12 @@ import click
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
+from scripts.demo.walkthrough import ProgressPrinter
 from scripts.smoke.cleanup import Cleanup
 from scripts.smoke.names import RunNames
 from scripts.smoke.report import REPORT, RESULT, write_report
 from scripts.smoke.results import Verdict, build_table, format_table
 from scripts.smoke.run import SmokeRun
-from scripts.walkthrough import ProgressPrinter
 
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 _INTRODUCTION: Final = """

@@ -24,6 +24,7 @@ from driftwarden.gate.client import PlanRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import AWS_ERRORS
+from scripts.demo.walkthrough import Inbox, ProgressPrinter
 from scripts.install.installer import EMAIL_PARAMETER, plan_install
 from scripts.install.package import Package, build_package
 from scripts.install.stacks import Stack, StackFailed
@@ -36,7 +37,6 @@ from scripts.smoke.recording import record_scan
 from scripts.smoke.report import list_logged_errors
 from scripts.smoke.restrictions import restrict_template
 from scripts.smoke.results import Result, Verdict
-from scripts.walkthrough import Inbox, ProgressPrinter
 
 _WAIT_SECONDS: Final = 300
 """For a message, a log line or a changed value."""

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from scripts import sandbox
+from scripts.demo import sandbox
 from scripts.emulator.edits import apply_edits
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator

@@ -6,10 +6,10 @@ from typing import Any, Final
 
 import pytest
 
+from scripts.demo.sample_stack import SampleStack
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.install import command
-from scripts.sample_stack import SampleStack
 from tests.e2e import migration
 from tests.e2e.gate import GateDriver
 from tests.e2e.install import load_package, run_install

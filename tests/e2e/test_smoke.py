@@ -17,15 +17,15 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.gate.identity import ApproverPolicy, parse_identity
+from scripts.demo.sample_stack import SampleStack
+from scripts.demo.walkthrough import Inbox
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 from scripts.install.package import Package
 from scripts.install.stacks import Stack
-from scripts.sample_stack import SampleStack
 from scripts.smoke import cleanup, run, samples
 from scripts.smoke.names import RunNames
 from scripts.smoke.report import RESULT
 from scripts.smoke.restrictions import restrict_template
-from scripts.walkthrough import Inbox
 from tests.e2e.install import load_package
 from tests.e2e.smoke import list_resources, run_smoke
 from tests.support.replay import replay_scan

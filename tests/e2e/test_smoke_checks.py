@@ -24,16 +24,16 @@ from botocore.stub import Stubber
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
-from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
+from infra.fleet.definition import FleetMachineProps, build_fleet_definition
+from scripts.demo.sample_stack import SampleStack
+from scripts.demo.walkthrough import Inbox
 from scripts.emulator.server import ACCOUNT, Emulator
 from scripts.install.stacks import Stack
 from scripts.polling import poll
-from scripts.sample_stack import SampleStack
 from scripts.smoke import samples
 from scripts.smoke.checks import deployment, events, messages, reverts, workflows
 from scripts.smoke.recording import record_scan
 from scripts.smoke.results import Verdict
-from scripts.walkthrough import Inbox
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

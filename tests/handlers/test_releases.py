@@ -32,7 +32,7 @@ from driftwarden.state.bucket import StateBucket
 from driftwarden.state.ownership.storage import _Header
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
 from driftwarden.version import __version__
-from scripts.generate_json_schemas import DOCUMENT_MODELS
+from scripts.generate.json_schemas import DOCUMENT_MODELS
 from tests.handlers.stored_objects import (
     DIRECTORY,
     RELEASES,

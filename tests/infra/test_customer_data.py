@@ -11,7 +11,7 @@ from policy_sentry.querying.all import get_all_actions
 
 from infra.iam.customer_data import DENIED_ACTIONS
 from infra.iam.reads import READ_PATTERNS_FILE, abbreviate_actions, abbreviate_listings, list_default_actions
-from scripts.generate_read_patterns import render, select_patterns
+from scripts.generate.read_patterns import render, select_patterns
 
 SUGGESTS_DATA = re.compile(
     r"Utterance|Conversation|Transcript|Message|Thumbnail|PhoneNumber|OptedOut|Player|Trace|Secret|Password"

@@ -15,7 +15,7 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from scripts import generate_role_reference
+from scripts.generate import role_reference
 from scripts.synthesis import ROOT, SynthesizedApp
 
 ARCHITECTURE: Final = (ROOT.parent / "docs/explanation/architecture.md").read_text(encoding="utf-8")
@@ -83,8 +83,8 @@ def test_attack_table_is_parsed() -> None:
 
 
 def test_role_reference_is_current(example: SynthesizedApp) -> None:
-    written = generate_role_reference.TARGET.read_text(encoding="utf-8")
-    assert written == generate_role_reference.render_page(example), "run `make schemas`"
+    written = role_reference.TARGET.read_text(encoding="utf-8")
+    assert written == role_reference.render_page(example), "run `make schemas`"
 
 
 def test_changelog_matches_version() -> None:

@@ -20,9 +20,9 @@ from driftwarden.fleet.report import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
 from infra.assets.settings_layer import PACKAGE
 from infra.config.models import DeploymentDefaults, ScheduledFleet, load_config
+from infra.fleet.definition import FleetMachineProps, build_fleet_definition
+from infra.fleet.monitoring import DASHBOARD_METRICS
 from infra.scanner.settings import add_fleet_settings
-from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
-from infra.stacks.fleet_monitoring import DASHBOARD_METRICS
 from runtime.function import ScannerEnvironment
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import collect_actions

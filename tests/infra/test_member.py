@@ -12,7 +12,7 @@ import pytest
 import infra
 from driftwarden.remediation.permissions.write_permissions import list_revert_role_actions
 from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
-from infra.stacks.quotas import (
+from infra.shared.quotas import (
     MAX_INLINE_POLICY_CHARS,
     MAX_MANAGED_POLICY_CHARS,
     MAX_POLICIES_PER_ROLE,
@@ -30,7 +30,7 @@ def synthesized(tmp_path_factory: pytest.TempPathFactory) -> Path:
     import aws_cdk as cdk
     from cdk_nag import AwsSolutionsChecks
 
-    from infra.stacks.member_account import add_member_template
+    from infra.organization.member_account import add_member_template
 
     flags = json.loads((Path(infra.__file__).parent / "cdk.json").read_text())["context"]
     app = cdk.App(outdir=str(tmp_path_factory.mktemp("assembly")), context=flags)
@@ -220,7 +220,7 @@ def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
 def test_extra_write_actions_of_many_accounts_fit_the_revert_role(tmp_path: Path) -> None:
     import aws_cdk as cdk
 
-    from infra.stacks.member_account import add_member_template
+    from infra.organization.member_account import add_member_template
 
     stacks = [
         WatchedStack(

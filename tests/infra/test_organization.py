@@ -17,16 +17,16 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment import has_own_name
 from driftwarden.fleet.settings import ScannerSettings
 from infra.config.models import load_config
+from infra.fleet.definition import FleetMachineProps, build_fleet_definition
 from infra.iam.reads import READ_POLICY_NAME
-from infra.stacks.base import apply_condition
-from infra.stacks.fleet_definition import FleetMachineProps, build_fleet_definition
-from infra.stacks.organization import (
+from infra.organization.management_account import (
     MAX_BODY_BYTES,
     MAX_PARAMETER_BYTES,
     OrganizationStack,
     fit_template_body,
 )
-from infra.stacks.quotas import MAX_POLICIES_PER_ROLE
+from infra.shared.quotas import MAX_POLICIES_PER_ROLE
+from infra.shared.stack import apply_condition
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.simulator import ALLOWED, EXPLICITLY_DENIED, REGION, Request, SimulatedRole
 

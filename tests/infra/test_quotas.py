@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.errors import ConfigurationError
 from infra.config.layout import MAX_SCANNERS_PER_STACK, assign_scanner_stacks
 from infra.config.models import DeploymentConfig, load_config
-from infra.stacks.quotas import MAX_INLINE_POLICY_CHARS, check_quotas, render_with_placeholders
+from infra.shared.quotas import MAX_INLINE_POLICY_CHARS, check_quotas, render_with_placeholders
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.infra.templates import build_config
 

@@ -15,7 +15,7 @@ from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import TemplateResolver
 from infra.assets.bundling import LAMBDA_TARGET
 from infra.iam.reads import list_default_actions
-from infra.stacks.quotas import (
+from infra.shared.quotas import (
     MAX_INLINE_POLICY_CHARS,
     MAX_MANAGED_POLICY_CHARS,
     MAX_POLICIES_PER_ROLE,
@@ -23,7 +23,7 @@ from infra.stacks.quotas import (
 )
 from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, REVERTS_CONDITION, build_template
 from infra.template.merge import merge_templates
-from scripts import generate_template_reference
+from scripts.generate import template_reference
 from tests.infra.simulator import ACCOUNT, ALLOWED, EXPLICITLY_DENIED, REGION, Request, simulate
 from tests.infra.templates import to_list
 
@@ -53,8 +53,8 @@ class TestTemplate:
         assert template["Parameters"]["MemorySize"]["Default"] == 512
 
     def test_reference_page_is_up_to_date(self, template: dict[str, Any]) -> None:
-        page = generate_template_reference.TARGET.read_text(encoding="utf-8")
-        assert page == generate_template_reference.render_page(template), "run `make schemas`"
+        page = template_reference.TARGET.read_text(encoding="utf-8")
+        assert page == template_reference.render_page(template), "run `make schemas`"
 
     def test_cfn_lint_finds_nothing(self, template: dict[str, Any]) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from botocore.serialize import create_serializer
 
-from scripts.registry.service_models import get_operation_model
+from scripts.generate.service_models import get_operation_model
 
 _GENERIC_FIELDS: Final = (
     "Resource",

@@ -13,7 +13,7 @@ from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.stack import ScanSettings
-from scripts.registry.service_models import get_operation_model
+from scripts.generate.service_models import get_operation_model
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.requests import capture_writes, make_resource_state
 

@@ -12,7 +12,7 @@ from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan.stack import ScanSettings
-from scripts.registry.service_models import get_operation_model
+from scripts.generate.service_models import get_operation_model
 from tests.lifecycle.conftest import ACCOUNT, REGION, Sandbox
 from tests.lifecycle.gaps import stub_operations
 from tests.lifecycle.requests import capture_failed_update, capture_writes, make_resource_state

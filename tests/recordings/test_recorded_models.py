@@ -16,7 +16,7 @@ from jsonschema import Draft7Validator, validators
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import get_value, is_within, replace_value
 from driftwarden.remediation.write.cloud_control.patch import build_patch
-from scripts.generate_schemas import compile_pattern, load_schemas, split_pointer
+from scripts.generate.type_schemas import compile_pattern, load_schemas, split_pointer
 from tests.support.patches import apply_operations
 
 CORPUS = Path(__file__).parents[3] / "shared" / "corpus"

@@ -10,7 +10,7 @@ from botocore.model import ListShape, Shape, StructureShape
 from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.resources.spec.types import Call, ResourceType
-from scripts.registry.service_models import find_shape, get_operation_model
+from scripts.generate.service_models import find_shape, get_operation_model
 
 UNLISTED_IAM_ACTIONS: Mapping[str, str] = {
     "s3express:GetInventoryConfiguration": "in the schema's read handler; policy-sentry's list is older",

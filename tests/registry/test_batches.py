@@ -15,7 +15,7 @@ from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
-from scripts.registry.service_models import build_full_response, find_shape, get_operation_model
+from scripts.generate.service_models import build_full_response, find_shape, get_operation_model
 from tests.registry.declarations import find_unknown_fields, get_result_shape, load_iam_actions
 
 BATCHES = [(spec, batch) for spec in registry.list_types() for batch in spec.batches]

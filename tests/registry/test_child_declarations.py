@@ -21,7 +21,7 @@ from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import Call, Write
-from scripts.registry.service_models import find_shape, get_operation_model, load_paginators
+from scripts.generate.service_models import find_shape, get_operation_model, load_paginators
 
 PARENTS = [spec for spec in list_types() if isinstance(spec, ParentType)]
 each_parent = pytest.mark.parametrize("parent", PARENTS, ids=lambda spec: spec.name)

@@ -6,13 +6,13 @@ import pytest
 
 from driftwarden.resources.schema import get_schema, list_unread_paths
 from driftwarden.resources.spec.types import ResourceType
-from scripts.registry.field_coverage import (
+from scripts.generate.field_coverage import (
     EXEMPT_FIELDS,
     READABLE_TYPES,
     find_unread_paths,
     select_listed_paths,
 )
-from scripts.schema_history import is_below, iter_leaf_paths
+from scripts.generate.schema_history import is_below, iter_leaf_paths
 
 
 @pytest.mark.parametrize("spec", READABLE_TYPES, ids=lambda spec: spec.name)

@@ -14,7 +14,7 @@ from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, Unset, as_is
-from scripts.registry.service_models import find_shape, get_operation_model, load_paginators
+from scripts.generate.service_models import find_shape, get_operation_model, load_paginators
 from tests.registry.declarations import (
     UNLISTED_IAM_ACTIONS,
     find_unknown_fields,

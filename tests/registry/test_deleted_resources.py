@@ -8,7 +8,7 @@ from botocore.model import StructureShape
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.types import ResourceType
-from scripts.registry.service_models import find_shape, get_operation_model
+from scripts.generate.service_models import find_shape, get_operation_model
 
 OTHER_STATUSES = {"cacheClusterStatus"}
 """Status fields that describe a feature of the resource, not the resource."""

@@ -14,7 +14,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
-from scripts.registry.service_models import get_operation_model, load_service_model
+from scripts.generate.service_models import get_operation_model, load_service_model
 
 MAX_UNDOCUMENTED_FACTS: Final = 26
 """Limit on facts without a known source. Lower it when you find one."""

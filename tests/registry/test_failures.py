@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError, ReadTimeoutError
 from driftwarden.core.model import UNKNOWN, DeletedResource, LiveResource, Properties, ReadFailure
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from scripts.registry.stub_reads import (
+from scripts.generate.stub_reads import (
     NESTED_TYPES,
     ApiStub,
     build_physical_id,

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import Prop
-from scripts.registry.stored_reads import (
+from scripts.generate.stored_reads import (
     Sample,
     compute_fingerprint,
     format_advice,

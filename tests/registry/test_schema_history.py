@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.resources.schema import TypeSchema, get_schema_date, store, was_path_known
-from scripts import schema_history
-from scripts.schema_history import add_unread_fields, record_introduction_dates
+from scripts.generate import schema_history
+from scripts.generate.schema_history import add_unread_fields, record_introduction_dates
 
 TYPE = "AWS::SQS::Queue"
 MAY, JUNE = date(2027, 5, 1), date(2027, 6, 1)

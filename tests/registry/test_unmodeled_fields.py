@@ -20,7 +20,7 @@ from driftwarden.scan.read.engine import read_declared_type, read_property
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.read.unread_fields import drop_unread_fields
-from scripts.registry.stub_reads import NESTED_TYPES, build_physical_id, build_properties, deny_only
+from scripts.generate.stub_reads import NESTED_TYPES, build_physical_id, build_properties, deny_only
 from tests.support.cli import use_fake_credentials
 
 CLIENTS = Clients(region="eu-central-1")

@@ -21,7 +21,7 @@ from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import CustomWrite, ListWrite, ResourceType, TagWrite, Write
-from scripts.registry.service_models import find_shape, get_operation_model
+from scripts.generate.service_models import find_shape, get_operation_model
 from tests.registry.declarations import (
     UNLISTED_IAM_ACTIONS,
     find_unknown_fields,

@@ -10,7 +10,7 @@ from typing import Final
 
 import pytest
 
-from scripts import generate_cli_reference, generate_config_reference
+from scripts.generate import cli_reference, config_reference
 
 ROOT: Final = Path(__file__).parents[2]
 RETIRED: Final = {
@@ -57,7 +57,7 @@ def iter_texts() -> Iterator[tuple[str, str]]:
             yield from ((path.name, text) for text in iter_messages(source))
     for path in ROOT.glob("functions/**/*.j2"):
         yield from ((path.name, line) for line in path.read_text(encoding="utf-8").splitlines())
-    for generator in (generate_cli_reference, generate_config_reference):
+    for generator in (cli_reference, config_reference):
         yield from ((generator.TARGET.name, line) for line in generator.render_page().splitlines())
 
 

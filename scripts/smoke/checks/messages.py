@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.aws.clients import Clients
+from scripts.demo.walkthrough import Inbox
 from scripts.smoke.results import Result, Verdict
-from scripts.walkthrough import Inbox
 
 
 def check_alarm(clients: Clients, alarm: str, inbox: Inbox, seconds: float) -> Result:

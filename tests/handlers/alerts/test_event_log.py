@@ -15,7 +15,7 @@ import pytest
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.findings import event
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
-from scripts.generate_json_schemas import render_schema
+from scripts.generate.json_schemas import render_schema
 from tests.handlers.alerts.watched_stack import (
     HISTORY,
     IGNORE_GROUP,

@@ -22,7 +22,7 @@ from driftwarden.fleet.deployment import (
     StackScanTarget,
 )
 from driftwarden.fleet.region_search import CloudFormationStack
-from scripts.walkthrough import format_message
+from scripts.demo.walkthrough import format_message
 from tests.handlers.alerts.memory_aws import ACCOUNT
 from tests.handlers.alerts.test_alert_format import get_body
 from tests.handlers.alerts.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet

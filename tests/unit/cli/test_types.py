@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.cli.type_facts import list_unread_properties
 from driftwarden.resources.registry import list_types
-from scripts import generate_type_reference
+from scripts.generate import type_reference
 from tests.unit.cli.conftest import CliRunner
 
 
@@ -62,7 +62,7 @@ def test_read_and_unread_properties_are_disjoint() -> None:
 
 
 def test_reference_lists_readers_additions_and_exceptions() -> None:
-    page = generate_type_reference.render_page()
+    page = type_reference.render_page()
     assert "- **SQS**: Queue, " in page.partition("## Additions")[0]
     assert "- **ACMPCA::CertificateAuthority**: ResourcePolicy\n" in page
     assert "- **SQS::Queue**: FifoQueue, QueueName\n" in page.partition("not reverted")[2]

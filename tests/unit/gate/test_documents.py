@@ -20,7 +20,7 @@ from driftwarden.gate.documents import (
     Verification,
     VerificationStatus,
 )
-from scripts.generate_json_schemas import DOCUMENT_MODELS, render_schema
+from scripts.generate.json_schemas import DOCUMENT_MODELS, render_schema
 
 
 @pytest.mark.parametrize("name", sorted(DOCUMENT_MODELS))

@@ -17,7 +17,7 @@ from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StateOrigin
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.redact import Redactor
-from scripts.generate_json_schemas import render_schema
+from scripts.generate.json_schemas import render_schema
 from tests.support.report_builders import ScannedResource, as_ignored, as_undeclared
 
 Factory = Callable[..., Any]

@@ -28,7 +28,7 @@ from driftwarden.fleet.report import (
     build_unscanned_row,
 )
 from driftwarden.reports.document import ScanReport
-from scripts.generate_json_schemas import render_schema
+from scripts.generate.json_schemas import render_schema
 from tests.unit.findings.timelines import (
     HOUR,
     START,

@@ -1,6 +1,6 @@
 """The access levels of IAM actions, from the Service Authorization Reference.
 
-`scripts/generate_iam_access_levels.py` builds the table, and decides which actions return only metadata.
+`scripts/generate/iam_access_levels.py` builds the table, and decides which actions return only metadata.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from driftwarden.resources.schema import get_schema, list_known_types
-from scripts import generate_schemas as generator
+from scripts.generate import type_schemas as generator
 
 
 def test_schema_file_is_up_to_date() -> None:

@@ -86,7 +86,7 @@ def add_unread_fields(entries: Mapping[str, Json], previous: Mapping[str, Json])
     """List the new fields of types with a service reader as unread.
 
     Nothing else adds to the list, so it cannot hide a field that a reader has lost.
-    `scripts.registry.field_coverage` then removes the fields that the readers do return.
+    `scripts.generate.field_coverage` then removes the fields that the readers do return.
     """
     unread = {
         name: {tuple(path.split(".")) for path in paths}

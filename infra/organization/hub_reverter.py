@@ -16,7 +16,7 @@ from ..iam.fleet_reader import list_local_bucket_arns
 from ..iam.principals import create_hub_principal
 from ..iam.revert import grant_account_writes
 from ..shared.context import DeploymentResources
-from .base import apply_condition
+from ..shared.stack import apply_condition
 
 HUB_REVERTS_PARAMETER: Final = "HubReverts"
 

@@ -14,10 +14,10 @@ from typing import Final
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.core.errors import DriftwardenError
+from scripts.demo.sample_stack import SampleStack
+from scripts.demo.walkthrough import format_message
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
-from scripts.sample_stack import SampleStack
-from scripts.walkthrough import format_message
 
 ENVIRONMENT_FILE: Final = Path(".build", "emulator.env")
 """Relative to the repository, as is the template."""

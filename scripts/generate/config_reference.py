@@ -10,12 +10,12 @@ from typing import Any
 
 from pydantic import BaseModel
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from infra.config.common import CommonSettings
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 
-TARGET = Path(__file__).resolve().parents[1] / "docs/reference/configuration.md"
+TARGET = Path(__file__).resolve().parents[2] / "docs/reference/configuration.md"
 INTRODUCTION = """# Configuration reference
 
 <!-- Generated from infra/config by `make schemas`. -->

@@ -22,8 +22,8 @@ from ..iam.principals import create_hub_principal
 from ..iam.reads import create_default_read_policies
 from ..iam.revert import grant_account_writes
 from ..iam.self_protection import deny_admin_roles, deny_member_resources
-from .base import StandaloneTemplate, apply_condition
-from .quotas import DEFAULT_TOKEN_LENGTH
+from ..shared.quotas import DEFAULT_TOKEN_LENGTH
+from ..shared.stack import StandaloneTemplate, apply_condition
 
 DEFAULT_STATE_BUCKETS: Final = "cdkd-state-*"
 Variant = Literal["member", "reader", "reverter"]

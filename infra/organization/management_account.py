@@ -24,7 +24,7 @@ from ..config.models import DeploymentConfig
 from ..iam.fleet_reader import grant_security_hub_import
 from ..iam.nag import suppress_all_resources
 from ..iam.organization import LIST_ACTIONS
-from .base import apply_condition
+from ..shared.stack import apply_condition
 from .forwarding import ForwardingStack
 from .member_account import DEFAULT_STATE_BUCKETS, RoleTemplate, add_member_template
 

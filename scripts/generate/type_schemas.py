@@ -20,10 +20,10 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 import cfnlint
 
 from driftwarden.aws.data_actions import DATA_READ_ACTION
-from scripts.schema_history import add_unread_fields, record_introduction_dates
+from scripts.generate.schema_history import add_unread_fields, record_introduction_dates
 
 SOURCE = Path(cfnlint.__file__).parent / "data" / "schemas"
-TARGET = Path(__file__).resolve().parents[1] / "functions/driftwarden/resources/schema/types.zip"
+TARGET = Path(__file__).resolve().parents[2] / "functions/driftwarden/resources/schema/types.zip"
 REGION_FIRST = "us-east-1"  # the region whose schema wins where regions differ: it has every type first
 
 Json = dict[str, Any]

@@ -12,7 +12,7 @@ from driftwarden.remediation.write.writes import find_unwritable_reason
 from driftwarden.resources.registry import find_parent_type, find_recreation, list_types
 from driftwarden.resources.spec.types import ResourceType
 
-TARGET: Final = Path(__file__).resolve().parents[1] / "docs/reference/resource-types.md"
+TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/resource-types.md"
 
 _PAGE: Final = """\
 # Resource types

@@ -54,11 +54,11 @@ from ..scanner.schedule import (
 from ..scanner.settings import add_fleet_settings
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction
-from .base import DeploymentStack, add_code_assets
-from .fleet_definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps
-from .fleet_machines import FleetMachines, create_fleet_machines
-from .fleet_monitoring import create_fleet_alarms, create_fleet_dashboard
-from .main import DriftwardenStack
+from ..shared.stack import DeploymentStack, add_code_assets
+from ..stacks.main import DriftwardenStack
+from .definition import MAX_UNSHARDED_ACCOUNTS, FleetMachineProps
+from .machines import FleetMachines, create_fleet_machines
+from .monitoring import create_fleet_alarms, create_fleet_dashboard
 
 SCANNER_WRITE_PREFIXES = (
     "reports",

@@ -13,7 +13,7 @@ from policy_sentry.querying.actions import get_action_data
 from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES, list_write_actions
 from driftwarden.resources.registry import list_types
 
-TARGET = Path(__file__).parent.parent / "functions" / "driftwarden" / "resources" / "iam_arns.json"
+TARGET = Path(__file__).parents[2] / "functions" / "driftwarden" / "resources" / "iam_arns.json"
 _INCOMPLETE = {"apigateway": ["arn:{p}:apigateway:{r}::/*"]}
 """Services with incomplete ARN formats in the reference, which lists HTTP APIs but not REST APIs."""
 _SHORT = {"${Partition}": "{p}", "${Region}": "{r}", "${Account}": "{a}"}

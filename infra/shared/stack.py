@@ -16,13 +16,13 @@ from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from ..assets.bundling import DependencyBundler, SourceBundler, create_code_asset
 from ..config.models import DeploymentDefaults
 from ..iam.nag import suppress_findings
-from ..shared.context import DeploymentResources, FunctionResources
+from .context import DeploymentResources, FunctionResources
 
 
 class DeploymentStack(cdk.Stack):
     """Base stack with tags, termination protection and the optional permissions boundary.
 
-    The CDK's resource limit is disabled because `infra.stacks.quotas` gives a more useful error.
+    The CDK's resource limit is disabled because `infra.shared.quotas` gives a more useful error.
     """
 
     def __init__(

@@ -13,7 +13,7 @@ from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.model import Severity
 from driftwarden.scan.evaluate.rule_checks import list_coded_severities
 
-TARGET: Final = Path(__file__).resolve().parents[1] / "docs/reference/severity-rules.md"
+TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/severity-rules.md"
 
 _INTRODUCTION: Final = """\
 # Severity rules

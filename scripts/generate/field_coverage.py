@@ -18,9 +18,9 @@ from driftwarden.core.model import LiveResource
 from driftwarden.resources import registry
 from driftwarden.resources.schema import SchemaPath, Shape, get_schema, list_unread_paths
 from driftwarden.resources.spec.types import ResourceType
-from scripts.registry.service_models import build_random_response
-from scripts.registry.stub_reads import TOKEN_FIELD, build_physical_id, build_properties, read_with_stub
-from scripts.schema_history import is_below, list_returned_paths, write_unread_fields
+from scripts.generate.schema_history import is_below, list_returned_paths, write_unread_fields
+from scripts.generate.service_models import build_random_response
+from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties, read_with_stub
 
 TYPE_WITHOUT_READ_CALLS = "AWS::IAM::UserToGroupAddition"
 READABLE_TYPES = tuple(

@@ -21,8 +21,8 @@ from driftwarden.gate.documents import RunStatus
 from driftwarden.gate.notification_text import render_approval_text, render_outcome_text
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.text import format_alert_text
+from scripts.demo.sample_stack import EDITED_VALUES, TEMPLATE, SampleStack
 from scripts.polling import poll
-from scripts.sample_stack import EDITED_VALUES, TEMPLATE, SampleStack
 
 _CLI: Final = Path(sys.executable).with_name("driftwarden")
 _MESSAGE_TIMEOUT_SECONDS: Final = 600

@@ -17,7 +17,7 @@ from ..iam.users import get_manual_machine_name
 from ..shared.context import FunctionResources
 from ..shared.function import create_log_group
 from ..shared.state_machine import create_state_machine
-from .fleet_definition import FleetMachineProps, build_fleet_definition
+from .definition import FleetMachineProps, build_fleet_definition
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,7 +11,7 @@ from typing import Any, Final
 from infra.assets.bundling import LAMBDA_TARGET
 from infra.template.build import build_template
 
-TARGET: Final = Path(__file__).resolve().parents[1] / "docs" / "reference" / "single-template.md"
+TARGET: Final = Path(__file__).resolve().parents[2] / "docs" / "reference" / "single-template.md"
 PAGE: Final = """# Single template reference
 
 <!-- Generated from infra/template by `make schemas`. -->

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from scripts.registry.service_models import build_full_response
+from scripts.generate.service_models import build_full_response
 
 PHYSICAL_IDS = {
     "AWS::AppSync::ApiKey": "x|x",

@@ -15,7 +15,7 @@ from ..iam.organization import FORWARDER_ROLE_PREFIX, FORWARDING_RULE
 from ..iam.principals import create_service_principal
 from ..iam.scanner import get_changes_queue_name
 from ..scanner.event_pattern import build_event_pattern
-from .base import StandaloneTemplate, apply_condition
+from ..shared.stack import StandaloneTemplate, apply_condition
 
 
 class ForwardingStack(StandaloneTemplate):

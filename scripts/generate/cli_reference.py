@@ -16,7 +16,7 @@ from driftwarden.cli.help_sections import COMMAND_SECTIONS
 from driftwarden.cli.main import INTERRUPTED, program
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 
-TARGET: Final = Path(__file__).resolve().parents[1] / "docs" / "reference" / "cli.md"
+TARGET: Final = Path(__file__).resolve().parents[2] / "docs" / "reference" / "cli.md"
 COMMON_OPTIONS: Final = (
     "--profile", "--role-arn", "--verbose", "--deployment", "--control-bucket", "--reports-bucket",
     "--source", "--state-bucket", "--state-prefix", "--stack-region", "--ignore-file", "--json",

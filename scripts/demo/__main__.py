@@ -6,13 +6,13 @@ import json
 import sys
 from typing import Final
 
+from scripts.demo.sample_stack import SampleStack
+from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS, apply_edits
 from scripts.emulator.orders import ORDERS, deploy_orders, set_variables
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import ROOT, Emulator
-from scripts.sample_stack import SampleStack
-from scripts.walkthrough import CheckFailed, Inbox, ProgressPrinter, Walkthrough
 
 REPORT_DIRECTORY: Final = ROOT / "demo-report"
 

@@ -1,0 +1,1 @@
+"""Roles and event forwarding for the accounts of an organization."""

@@ -1,0 +1,1 @@
+"""The demo, and the emulator and sample stack that the tutorial uses."""

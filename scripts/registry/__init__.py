@@ -1,1 +1,0 @@
-"""Generate responses for the declared resource types, and record what the readers return for them."""
