@@ -146,7 +146,7 @@ style: .venv/.stamp
 	@$(PY) -m ruff check .
 	@$(PY) -m ruff format --check .
 	@.venv/bin/lint-imports --no-cache
-	@$(PY) -m scripts.check_generated
+	@$(PY) -m scripts.generate --check
 
 template: .venv/.deploy-stamp
 	@echo 'Loading the CDK ...'
@@ -189,20 +189,7 @@ invoke: .venv/.stamp
 	@$(PY) scripts/invoke.py "$(EVENT)" $(ARGS)
 
 schemas: .venv/.stamp
-	@$(PY) -m scripts.generate.type_schemas
-	@$(PY) -m scripts.generate.field_coverage
-	@$(PY) -m scripts.generate.stored_reads
-	@$(PY) -m scripts.generate.editable_paths
-	@$(PY) scripts/generate/iam_arns.py
-	@$(PY) -m scripts.generate.iam_access_levels
-	@$(PY) -m scripts.generate.read_patterns
-	@$(PY) -m scripts.generate.cli_reference
-	@$(PY) -m scripts.generate.template_reference
-	@$(PY) -m scripts.generate.rule_reference
-	@$(PY) -m scripts.generate.role_reference
-	@$(PY) scripts/generate/config_reference.py
-	@$(PY) scripts/generate/type_reference.py
-	@$(PY) -m scripts.generate.json_schemas
+	@$(PY) -m scripts.generate $(ARGS)
 
 # Each step is a separate run, so that .venv gets the new versions before anything is generated.
 refresh-schemas:

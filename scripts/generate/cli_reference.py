@@ -131,5 +131,5 @@ def render_page() -> str:
     )
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_page(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_page().encode()}

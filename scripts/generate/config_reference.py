@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from pydantic import BaseModel
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from infra.config.common import CommonSettings
 from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
@@ -69,5 +66,5 @@ def render_page() -> str:
     return "\n".join([INTRODUCTION, *lines, ""])
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_page(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_page().encode()}

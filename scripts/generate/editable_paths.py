@@ -134,5 +134,5 @@ def render_document() -> str:
     return "{\n" + ",\n".join(lines) + "\n}\n"
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_document(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_document().encode()}

@@ -9,6 +9,7 @@ import json
 from collections.abc import Iterator, Mapping
 from functools import cache, partial
 from io import BytesIO
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -18,7 +19,7 @@ from driftwarden.core.model import LiveResource
 from driftwarden.resources import registry
 from driftwarden.resources.schema import SchemaPath, Shape, get_schema, list_unread_paths
 from driftwarden.resources.spec.types import ResourceType
-from scripts.generate.schema_history import is_below, list_returned_paths, write_unread_fields
+from scripts.generate.schema_history import UNREAD_FILE, is_below, list_returned_paths, render_unread_fields
 from scripts.generate.service_models import build_random_response
 from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties, read_with_stub
 
@@ -191,16 +192,10 @@ def select_listed_paths(spec: ResourceType, unread: set[SchemaPath]) -> set[Sche
     }
 
 
-def main() -> None:
+def generate() -> dict[Path, bytes]:
+    unread = {}
     with pytest.MonkeyPatch.context() as monkeypatch:
-        write_unread_fields(
-            {
-                spec.name: select_listed_paths(spec, find_unread_paths(spec, monkeypatch))
-                for spec in READABLE_TYPES
-                if list_unread_paths(spec.name)
-            }
-        )
-
-
-if __name__ == "__main__":
-    main()
+        for spec in READABLE_TYPES:
+            if list_unread_paths(spec.name):
+                unread[spec.name] = select_listed_paths(spec, find_unread_paths(spec, monkeypatch))
+    return {UNREAD_FILE: render_unread_fields(unread)}

@@ -13,6 +13,7 @@ import json
 import re
 import zipfile
 from collections.abc import Iterator, Mapping
+from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -115,19 +116,9 @@ def _iter_secret_fields(
         yield from _iter_secret_fields(shapes, child_name, child, seen)
 
 
-def is_up_to_date() -> bool:
-    """Return whether the bundled table has the current content. Compressed bytes vary with zlib."""
-    with zipfile.ZipFile(TABLE) as archive:
-        return bool(json.loads(archive.read(TABLE_MEMBER)) == build_table())
-
-
-def main() -> None:
-    if TABLE.exists() and is_up_to_date():
-        return
-    with zipfile.ZipFile(TABLE, "w") as archive:
-        text = json.dumps(build_table(), separators=(",", ":"))
+def generate() -> dict[Path, bytes]:
+    text = json.dumps(build_table(), separators=(",", ":"))
+    buffer = BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
         archive.writestr(zipfile.ZipInfo(TABLE_MEMBER), text, zipfile.ZIP_DEFLATED, 9)
-
-
-if __name__ == "__main__":
-    main()
+    return {TABLE: buffer.getvalue()}

@@ -42,5 +42,5 @@ def render_document() -> str:
     return json.dumps({action: get_arn_formats(action) for action in actions}, indent=0) + "\n"
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_document(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_document().encode()}

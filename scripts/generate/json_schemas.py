@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
@@ -50,12 +49,9 @@ def render_schema(model: type[BaseModel]) -> str:
     return text + "\n"
 
 
-def render_files() -> Iterator[tuple[Path, str]]:
-    """Yield the path and the text of each schema."""
+def generate() -> dict[Path, bytes]:
+    files = {}
     for name, model in _MODELS.items():
-        yield Path(inspect.getfile(model)).parent / f"{name}.schema.json", render_schema(model)
-
-
-if __name__ == "__main__":
-    for path, content in render_files():
-        path.write_text(content, encoding="utf-8")
+        package = Path(inspect.getfile(model)).parent
+        files[package / f"{name}.schema.json"] = render_schema(model).encode()
+    return files

@@ -10,6 +10,7 @@ import fnmatch
 import json
 from collections.abc import Collection
 from itertools import product
+from pathlib import Path
 from typing import Final
 
 from policy_sentry.querying.all import get_all_actions
@@ -48,11 +49,8 @@ def _get_service(action: str) -> str:
     return action.partition(":")[0]
 
 
-def render() -> str:
-    """Return the content of the file. Each of the two lists of IAM actions lacks some."""
+def generate() -> dict[Path, bytes]:
+    # Each of the two lists of IAM actions lacks some.
     known = {*load_iam_actions(), *get_all_actions()}
-    return json.dumps(select_patterns(list_default_actions(), known), indent=2) + "\n"
-
-
-if __name__ == "__main__":
-    READ_PATTERNS_FILE.write_text(render(), encoding="utf-8")
+    text = json.dumps(select_patterns(list_default_actions(), known), indent=2) + "\n"
+    return {READ_PATTERNS_FILE: text.encode()}

@@ -107,6 +107,7 @@ def _strip_hash(name: str) -> str:
     return re.sub(r"[0-9A-F]{8}$", "", name)
 
 
-if __name__ == "__main__":
+def generate() -> dict[Path, bytes]:
     with tempfile.TemporaryDirectory() as folder:
-        TARGET.write_text(render_page(synthesize(EXAMPLE, Path(folder))), encoding="utf-8")
+        example = synthesize(EXAMPLE, Path(folder))
+        return {TARGET: render_page(example).encode()}

@@ -147,5 +147,5 @@ def _quote(patterns: str) -> str:
     return ", ".join(f"`{pattern}`" for pattern in patterns.split())
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_page(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_page().encode()}

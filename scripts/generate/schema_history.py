@@ -82,8 +82,10 @@ def list_returned_paths(schema: TypeSchema) -> set[SchemaPath]:
     return {path for path in iter_leaf_paths(schema.root) if not is_below(path, hidden)}
 
 
-def add_unread_fields(entries: Mapping[str, Json], previous: Mapping[str, Json]) -> None:
-    """List the new fields of types with a service reader as unread.
+def list_unread_fields(
+    entries: Mapping[str, Json], previous: Mapping[str, Json]
+) -> dict[str, set[SchemaPath]]:
+    """Return the stored unread fields by type, and the new fields of each type that has a service reader.
 
     Nothing else adds to the list, so it cannot hide a field that a reader has lost.
     `scripts.generate.field_coverage` then removes the fields that the readers do return.
@@ -96,9 +98,10 @@ def add_unread_fields(entries: Mapping[str, Json], previous: Mapping[str, Json])
         if name in previous and entry != previous[name] and find_service_reader(name):
             new, old = (list_returned_paths(TypeSchema.from_entry(name, e)) for e in (entry, previous[name]))
             unread[name] = unread.get(name, set()) | (new - old)
-    write_unread_fields(unread)
+    return unread
 
 
-def write_unread_fields(unread: Mapping[str, Iterable[SchemaPath]]) -> None:
+def render_unread_fields(unread: Mapping[str, Iterable[SchemaPath]]) -> bytes:
+    """Return the content of `unread.json`."""
     document = {name: sorted(".".join(path) for path in paths) for name, paths in unread.items() if paths}
-    UNREAD_FILE.write_text(json.dumps(document, indent=2, sort_keys=True) + "\n", encoding="utf-8")
+    return json.dumps(document, indent=2, sort_keys=True).encode() + b"\n"

@@ -38,9 +38,9 @@ from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import build_uncompared_result
 from driftwarden.scan.snapshots.capture import read_capture
-from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
-from scripts.generate.service_models import build_random_response
-from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
+from scripts.generator.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
+from scripts.generator.service_models import build_random_response
+from scripts.generator.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
 
 SAMPLES: Final = Path(__file__).with_name("data") / "read_samples.json.xz"
 DIGESTS: Final = SAMPLES.with_name("read_digests.json")
@@ -107,11 +107,11 @@ def load_fingerprints() -> dict[str, Fingerprint]:
 
 
 def compute_fingerprint(
-    spec: ResourceType, samples: list[Sample], generate: _ResponseGenerator | None = None
+    spec: ResourceType, samples: list[Sample], generator: _ResponseGenerator | None = None
 ) -> Fingerprint:
-    """Read the samples. Raises MissingResponseError unless `generate` is given."""
+    """Read the samples. Raises MissingResponseError unless `generator` is given."""
     reader = _find_reader(spec)
-    reads = [_read(reader, sample, generate) for sample in samples] if reader else []
+    reads = [_read(reader, sample, generator) for sample in samples] if reader else []
     names = {name for read in reads for name in read} | set(reader.readable_properties if reader else ())
     digests = {name: _digest([read.get(name, ABSENT) for read in reads]) for name in names}
     digests |= {name: _digest(path) for name, path in spec.non_schema_fields.items()}
@@ -162,17 +162,17 @@ class _UnlimitedAccess(ReadAccess):
         pass
 
 
-def _read(reader: ResourceType, sample: Sample, generate: _ResponseGenerator | None) -> Mapping[str, Any]:
+def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | None) -> Mapping[str, Any]:
     """Return the live properties, or none if the reader rejects the responses."""
 
     def respond(client: Any, operation: str, _: Any) -> Any:
         model = client.meta.service_model.operation_model(operation)
         if operation not in sample["responses"]:
-            if generate is None:
+            if generator is None:
                 raise MissingResponseError(
                     f"{reader.name} has no stored {operation} response. Run `make schemas`."
                 )
-            sample["responses"][operation] = generate(reader, model)
+            sample["responses"][operation] = generator(reader, model)
         if isinstance(stored := sample["responses"][operation], str):
             code, _, message = stored.partition(": ")
             raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
@@ -221,8 +221,8 @@ def _generate_samples(spec: ResourceType, reader: ResourceType) -> Iterator[Samp
         return
     rng, schema, seen = Random(spec.name), get_schema(spec.name), set[Any]()  # noqa: S311 - not a secret
     for _ in range(_CANDIDATES):
-        generate = _create_generator(spec, rng)
-        full = build_full_template(schema.root, generate.texts[0]) if schema else {}
+        generator = _create_generator(spec, rng)
+        full = build_full_template(schema.root, generator.texts[0]) if schema else {}
         templates = ({}, full, build_properties(spec.name)) if schema else ({},)
         sample = Sample(
             physical_id=build_physical_id(spec),
@@ -230,7 +230,7 @@ def _generate_samples(spec: ResourceType, reader: ResourceType) -> Iterator[Samp
             is_captured=rng.random() < 1 / 2,
             responses={},
         )
-        live, reached = _trace(lambda: _read(reader, sample, generate))  # noqa: B023 - called at once
+        live, reached = _trace(lambda: _read(reader, sample, generator))  # noqa: B023 - called at once
         reached |= {tuple(step for step in path if isinstance(step, str)) for path, _ in iter_leaves(live)}
         reached |= {f"no {name}" for name in reader.readable_properties if not live.get(name)}
         if live and reached - seen and len(json.dumps(sample)) < _MAX_SAMPLE_BYTES:
@@ -256,27 +256,37 @@ def _trace(read: Callable[[], Mapping[str, Any]]) -> tuple[Mapping[str, Any], se
         sys.settrace(None)
 
 
-def main() -> None:
-    stored, recorded = load_samples(), load_fingerprints()
-    samples, fingerprints, advice = {}, {}, []
+def generate() -> dict[Path, bytes]:
+    """Return the samples and their digests. Exits with advice if a format number must be raised first."""
+    stored = load_samples()
+    recorded = load_fingerprints()
+    samples = {}
+    fingerprints = {}
+    advice = []
     for name, spec in list_specs().items():
-        if reader := _find_reader(spec):
-            samples[name] = stored[name] if name in stored else list(_generate_samples(spec, reader))
-        generate = _create_generator(spec, Random(name))  # noqa: S311 - not a secret
-        fingerprints[name] = compute_fingerprint(spec, samples.get(name, []), generate)
+        reader = _find_reader(spec)
+        if reader and name in stored:
+            samples[name] = stored[name]
+        elif reader:
+            samples[name] = list(_generate_samples(spec, reader))
+
+        responses = _create_generator(spec, Random(name))  # noqa: S311 - not a secret
+        fingerprints[name] = compute_fingerprint(spec, samples.get(name, []), responses)
         if forgotten := list_forgotten(spec, recorded.get(name), fingerprints[name]):
             advice.append(format_advice(spec, forgotten))
-    if samples != load_samples():
-        SAMPLES.write_bytes(lzma.compress(json.dumps(samples).encode()))
+
     if advice:
         sys.exit("\n".join(advice))
-    lines = (
-        f"{json.dumps(name)}: {json.dumps(item, sort_keys=True)}"
-        for name, item in fingerprints.items()
-        if any(item.values())
-    )
-    DIGESTS.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+    return {
+        SAMPLES: lzma.compress(json.dumps(samples).encode()),
+        DIGESTS: _render_fingerprints(fingerprints).encode(),
+    }
 
 
-if __name__ == "__main__":
-    main()
+def _render_fingerprints(fingerprints: Mapping[str, Fingerprint]) -> str:
+    """Return JSON with one line for each type, so that a diff shows which types changed."""
+    lines = []
+    for name, item in fingerprints.items():
+        if any(item.values()):
+            lines.append(f"{json.dumps(name)}: {json.dumps(item, sort_keys=True)}")
+    return "{\n" + ",\n".join(lines) + "\n}\n"

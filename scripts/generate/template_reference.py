@@ -1,7 +1,4 @@
-"""Generate docs/reference/single-template.md.
-
-Synthesis is too slow for `check_generated`, so the template's own test checks that the page is up to date.
-"""
+"""Generate docs/reference/single-template.md."""
 
 from __future__ import annotations
 
@@ -68,5 +65,6 @@ def render_page(template: dict[str, Any]) -> str:
     )
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_page(build_template(LAMBDA_TARGET)), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    template = build_template(LAMBDA_TARGET)
+    return {TARGET: render_page(template).encode()}

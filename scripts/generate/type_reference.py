@@ -116,5 +116,5 @@ def _format_groups(items: Iterable[tuple[str, str]]) -> str:
     return "\n".join(f"- **{key.removeprefix('AWS::')}**: {', '.join(values)}" for key, values in groups)
 
 
-if __name__ == "__main__":
-    TARGET.write_text(render_page(), encoding="utf-8")
+def generate() -> dict[Path, bytes]:
+    return {TARGET: render_page().encode()}

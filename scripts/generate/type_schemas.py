@@ -1,6 +1,6 @@
 """Extract property metadata from the CloudFormation registry schemas bundled with cfn-lint.
 
-`make schemas` runs this script to write `types.zip`. `driftwarden.resources.schema.store` describes the
+The result is `types.zip`. `driftwarden.resources.schema.store` describes the
 format. The previous file is an input too: it tells which properties are new.
 """
 
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 import warnings
 from functools import cache
 from importlib import metadata
@@ -20,7 +19,12 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 import cfnlint
 
 from driftwarden.aws.data_actions import DATA_READ_ACTION
-from scripts.generate.schema_history import add_unread_fields, record_introduction_dates
+from scripts.generate.schema_history import (
+    UNREAD_FILE,
+    list_unread_fields,
+    record_introduction_dates,
+    render_unread_fields,
+)
 
 SOURCE = Path(cfnlint.__file__).parent / "data" / "schemas"
 TARGET = Path(__file__).resolve().parents[2] / "functions/driftwarden/resources/schema/types.zip"
@@ -338,23 +342,8 @@ def build_entries(stored: dict[str, Json]) -> dict[str, Json]:
     return entries
 
 
-def is_up_to_date() -> bool:
-    """Compare the entries of `TARGET`, because compressed bytes differ between zlib builds."""
-    with ZipFile(TARGET) as archive:
-        comment = archive.comment
-    stored = load_stored_entries()
-    return comment == json.dumps(describe_source()).encode() and stored == build_entries(stored)
-
-
-def main() -> int:
+def generate() -> dict[Path, bytes]:
     stored = load_stored_entries()
     entries = build_entries(stored)
-    add_unread_fields(entries, stored)
-    data = pack(entries)
-    TARGET.write_bytes(data)
-    sys.stdout.write(f"{TARGET.name}: {len(entries)} types, {len(data):,} bytes\n")
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    unread = list_unread_fields(entries, stored)
+    return {UNREAD_FILE: render_unread_fields(unread), TARGET: pack(entries)}

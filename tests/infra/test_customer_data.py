@@ -10,8 +10,8 @@ import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from infra.iam.customer_data import DENIED_ACTIONS
-from infra.iam.reads import READ_PATTERNS_FILE, abbreviate_actions, abbreviate_listings, list_default_actions
-from scripts.generate.read_patterns import render, select_patterns
+from infra.iam.reads import abbreviate_actions, abbreviate_listings, list_default_actions
+from scripts.generate.read_patterns import select_patterns
 
 SUGGESTS_DATA = re.compile(
     r"Utterance|Conversation|Transcript|Message|Thumbnail|PhoneNumber|OptedOut|Player|Trace|Secret|Password"
@@ -45,8 +45,7 @@ def test_denied_actions_exist_and_no_reader_needs_them() -> None:
 
 
 @pytest.mark.slow
-def test_generated_patterns_are_current_and_allow_nothing_more() -> None:
-    assert READ_PATTERNS_FILE.read_text(encoding="utf-8") == render(), "run `make schemas`"
+def test_generated_patterns_allow_nothing_more() -> None:
     needed = list_default_actions()
     assert expand(abbreviate_actions(needed)) == expand(abbreviate_listings(needed))
 

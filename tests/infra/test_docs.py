@@ -15,8 +15,7 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from scripts.generate import role_reference
-from scripts.synthesis import ROOT, SynthesizedApp
+from scripts.synthesis import ROOT
 
 ARCHITECTURE: Final = (ROOT.parent / "docs/explanation/architecture.md").read_text(encoding="utf-8")
 ATTACKS_PAGE: Final = (ROOT.parent / "docs/reference/attacks.md").read_text(encoding="utf-8")
@@ -80,11 +79,6 @@ def test_documented_attack_has_test(name: str) -> None:
 
 def test_attack_table_is_parsed() -> None:
     assert len(ATTACKS) > 10
-
-
-def test_role_reference_is_current(example: SynthesizedApp) -> None:
-    written = role_reference.TARGET.read_text(encoding="utf-8")
-    assert written == role_reference.render_page(example), "run `make schemas`"
 
 
 def test_changelog_matches_version() -> None:

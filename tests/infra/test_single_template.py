@@ -23,7 +23,6 @@ from infra.shared.quotas import (
 )
 from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, REVERTS_CONDITION, build_template
 from infra.template.merge import merge_templates
-from scripts.generate import template_reference
 from tests.infra.simulator import ACCOUNT, ALLOWED, EXPLICITLY_DENIED, REGION, Request, simulate
 from tests.infra.templates import to_list
 
@@ -51,10 +50,6 @@ class TestTemplate:
         assert sizes == [{"Ref": "MemorySize"}] * len(sizes)
         # Some new accounts refuse more.
         assert template["Parameters"]["MemorySize"]["Default"] == 512
-
-    def test_reference_page_is_up_to_date(self, template: dict[str, Any]) -> None:
-        page = template_reference.TARGET.read_text(encoding="utf-8")
-        assert page == template_reference.render_page(template), "run `make schemas`"
 
     def test_cfn_lint_finds_nothing(self, template: dict[str, Any]) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.

@@ -11,7 +11,11 @@ import pytest
 
 from driftwarden.resources.schema import TypeSchema, get_schema_date, store, was_path_known
 from scripts.generate import schema_history
-from scripts.generate.schema_history import add_unread_fields, record_introduction_dates
+from scripts.generate.schema_history import (
+    list_unread_fields,
+    record_introduction_dates,
+    render_unread_fields,
+)
 
 TYPE = "AWS::SQS::Queue"
 MAY, JUNE = date(2027, 5, 1), date(2027, 6, 1)
@@ -65,6 +69,6 @@ def test_refresh_lists_only_new_fields_as_unread(tmp_path: Path, monkeypatch: py
     monkeypatch.setattr(schema_history, "UNREAD_FILE", file)
     new = build_entry("Id", "Days", "Token", writeOnly=[["Rules", "*", "Token"]])
 
-    add_unread_fields({TYPE: new}, {TYPE: build_entry("Id")})
+    unread = list_unread_fields({TYPE: new}, {TYPE: build_entry("Id")})
 
-    assert json.loads(file.read_text()) == {TYPE: ["Labels", "Rules.*.Days"]}
+    assert json.loads(render_unread_fields(unread)) == {TYPE: ["Labels", "Rules.*.Days"]}

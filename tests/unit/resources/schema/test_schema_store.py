@@ -5,11 +5,6 @@ from __future__ import annotations
 import re
 
 from driftwarden.resources.schema import get_schema, list_known_types
-from scripts.generate import type_schemas as generator
-
-
-def test_schema_file_is_up_to_date() -> None:
-    assert generator.is_up_to_date(), "run `make schemas`"
 
 
 def test_public_types_are_included() -> None:
