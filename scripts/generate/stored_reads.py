@@ -38,9 +38,9 @@ from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import build_uncompared_result
 from driftwarden.scan.snapshots.capture import read_capture
-from scripts.generator.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
-from scripts.generator.service_models import build_random_response
-from scripts.generator.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
+from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
+from scripts.generate.service_models import build_random_response
+from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties
 
 SAMPLES: Final = Path(__file__).with_name("data") / "read_samples.json.xz"
 DIGESTS: Final = SAMPLES.with_name("read_digests.json")
