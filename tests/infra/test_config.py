@@ -60,7 +60,7 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         (SHOP.replace("eu-central-1", "eu-centrall-1"), 3, "AWS has no region eu-centrall-1; did you mean"),
         (SHOP + 'timezone = "Europe/Berlim"\n', 4, "Europe/Berlim is not an IANA time zone; did"),
         (SHOP + 'schedule = "rate(0 hours)"\n', 4, "stacks.0.schedule: write rate(5 minutes)"),
-        (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 4, "stacks.0.schedule: hours: '25' is not 0 to 23"),
+        (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 4, "stacks.0.schedule: Invalid hour value '25'"),
         (
             '[defaults]\nfour_eyes = false\napprovers = ["arn:aws:iam::111122223333:user/ann"]\n' + SHOP,
             1,
