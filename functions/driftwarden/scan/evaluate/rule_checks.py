@@ -82,7 +82,10 @@ def _list_severities() -> list[Severity]:
 def list_coded_severities() -> list[Severity]:
     """Return the severities of the rules that are written as code: the constants of their modules."""
     names = [module.name for module in iter_modules(severity.__path__, f"{severity.__name__}.")]
-    names += (f"driftwarden.scan.{name}" for name in ("additions", "evaluation", "rotation"))
+    names += (
+        f"driftwarden.scan.{name}"
+        for name in ("resource.additions", "evaluate.evaluation", "resource.rotation")
+    )
     values = [value for name in names for value in vars(import_module(name)).values()]
     values += [item for value in values if isinstance(value, dict) for item in value.values()]
     return list(dict.fromkeys(value for value in values if isinstance(value, Severity)))
