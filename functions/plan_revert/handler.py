@@ -14,8 +14,8 @@ from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.executor import check_approved, list_stale_paths
 from driftwarden.gate.masked_values import digest_masked_values
-from driftwarden.gate.notification_text import render_nested_advice
-from driftwarden.gate.review import build_review
+from driftwarden.gate.messages.review import build_review
+from driftwarden.gate.messages.text import render_nested_advice
 from driftwarden.gate.rules import build_plan_document, verify_resources
 from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.apply.remaining import list_remaining_drift

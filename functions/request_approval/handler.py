@@ -21,14 +21,14 @@ from driftwarden.gate.execution_verifier import (
 )
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
 from driftwarden.gate.keys import build_request_name, build_run_name
-from driftwarden.gate.notification import (
+from driftwarden.gate.messages.notification import (
     build_approval_notification,
     build_outcome_notification,
     build_waiting_notification,
     count_hidden_warnings,
 )
-from driftwarden.gate.notification_text import render_cause
-from driftwarden.gate.review import build_review, get_scope
+from driftwarden.gate.messages.review import build_review, get_scope
+from driftwarden.gate.messages.text import render_cause
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.model.plan import PlanContent

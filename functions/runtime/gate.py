@@ -34,7 +34,7 @@ from driftwarden.gate.execution_verifier import EnteredState, ExecutionVerifier
 from driftwarden.gate.identity import ApproverPolicy
 from driftwarden.gate.keys import build_plan_key, build_run_name
 from driftwarden.gate.masked_values import MaskedValueDigests
-from driftwarden.gate.notification import (
+from driftwarden.gate.messages.notification import (
     NotificationLinks,
     build_rejected_invocation_notification,
 )

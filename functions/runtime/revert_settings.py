@@ -28,7 +28,7 @@ from driftwarden.core.stack_query import StackQuery, require_unique
 from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.fleet.reverts import REVERT_ROLE_NAME, is_protected, list_parents
 from driftwarden.fleet.sources import FleetDefinition
-from driftwarden.gate.permission_check import RevertGrants
+from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.reports.storage.keys import LATEST
 from driftwarden.resources.spec.partition import get_partition

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.gate.admin_roles import ADMIN_ROLE_NAMES
+from driftwarden.gate.iam.admin_roles import ADMIN_ROLE_NAMES
 from driftwarden.state.cloudformation.api import STACK_READ_ACTIONS
 
 from .cloudformation import (

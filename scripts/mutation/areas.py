@@ -21,7 +21,7 @@ class Area:
 
 
 AREAS: Final = {
-    "gate": Area(("gate/*.py",), "tests/unit/gate"),
+    "gate": Area(("gate/**/*.py",), "tests/unit/gate"),
     "safeguards": Area(("remediation/safeguards/*.py",), "tests/unit/remediation"),
     "redaction": Area(("secrets/*.py",), "tests/unit/secrets"),
     "sender": Area(("notifications/*.py",), "tests/unit/notifications"),

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
-from driftwarden.gate.notification_text import render_approval_text, render_outcome_text
+from driftwarden.gate.messages.text import render_approval_text, render_outcome_text
 from scripts.emulator.deployment import Deployment, Notification
 from scripts.emulator.server import REGION, Emulator
 from tests.support.cli import CliResult, invoke_cli_without_capsys

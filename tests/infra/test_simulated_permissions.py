@@ -11,8 +11,8 @@ import pytest
 
 from driftwarden.aws.data_actions import OPT_IN_ACTIONS
 from driftwarden.core.model import ResourceState
-from driftwarden.gate.resource_arns import ArnScope
-from driftwarden.gate.session_policy import build_session_policy
+from driftwarden.gate.iam.resource_arns import ArnScope
+from driftwarden.gate.iam.session_policy import build_session_policy
 from driftwarden.remediation.permissions.actions import (
     build_read_session_policy,
     list_default_types,

@@ -14,8 +14,8 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
-from driftwarden.gate.resource_arns import ArnScope
-from driftwarden.gate.session_policy import build_removal_policy, build_session_policy
+from driftwarden.gate.iam.resource_arns import ArnScope
+from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
 from driftwarden.remediation.plan.child_removal import ChildRemover
 from driftwarden.remediation.write.update import UpdateContext
 from tests.infra.simulator import ALLOWED, WRONG_RESOURCE_TYPE, Request, simulate

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.gate.permission_check import RevertGrants, check_access
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.remediation.model.plan import PlanContent, RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import ScanSettings

@@ -28,7 +28,7 @@ from driftwarden.gate.documents import (
     RunStatus,
 )
 from driftwarden.gate.keys import build_run_name
-from driftwarden.gate.review import get_scope
+from driftwarden.gate.messages.review import get_scope
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.patterns import mask_text_credentials
 

@@ -11,8 +11,8 @@ from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.client import PlanRecord, RequestSummary
 from driftwarden.gate.documents import SHORT_ID_LENGTH, RunOutcome
-from driftwarden.gate.notification_fields import build_plan_entries
-from driftwarden.gate.notification_text import format_scope, render_nested_advice, render_plan
+from driftwarden.gate.messages.fields import build_plan_entries
+from driftwarden.gate.messages.text import format_scope, render_nested_advice, render_plan
 from driftwarden.gate.scope import describe_scope
 from driftwarden.remediation.model.plan import PlannedChange, RevertStatus
 from driftwarden.reports.display import format_id

@@ -12,9 +12,9 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
 from driftwarden.fleet.reverts import is_role_missing
-from driftwarden.gate.permission_check import RevertGrants, check_access
-from driftwarden.gate.resource_arns import ArnScope
-from driftwarden.gate.session_policy import build_removal_policy, build_session_policy
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access
+from driftwarden.gate.iam.resource_arns import ArnScope
+from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_stack

@@ -13,7 +13,7 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
     UsageError,
 )
-from driftwarden.gate.review import build_review
+from driftwarden.gate.messages.review import build_review
 from tests.handlers.gate.conftest import get_id, get_tags, open_request
 
 FIRST, SECOND = "Blue7-Harbor-Quartz-91", "Green4-Meadow-Slate-27"

@@ -10,9 +10,9 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.model import StackRef
-from driftwarden.gate import review
 from driftwarden.gate.client import PlanRecord
 from driftwarden.gate.documents import PlanDocument, RunOutcome
+from driftwarden.gate.messages import review
 from driftwarden.gate.record_text import render_plan_record
 from driftwarden.remediation.apply import worker
 from driftwarden.remediation.write.writes import apply_update

@@ -14,7 +14,7 @@ from driftwarden.gate.documents import (
     RunOutcome,
     Verification,
 )
-from driftwarden.gate.notification import NotificationLinks
+from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.plan import PlanContent

@@ -18,7 +18,7 @@ from driftwarden.gate.documents import (
     VerificationStatus,
     VerifiedResource,
 )
-from driftwarden.gate.notification import NotificationLinks
+from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.rules import DecisionRequest, build_decision, build_plan_document
 from driftwarden.remediation.model.plan import PlanContent, RevertStatus
 from driftwarden.reports.storage.location import ReportLocation

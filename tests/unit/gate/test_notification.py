@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.documents import PlanDocument, RunOutcome, RunStatus
-from driftwarden.gate.notification import (
+from driftwarden.gate.messages.notification import (
     NotificationLinks,
     build_approval_notification,
     build_outcome_notification,
     count_hidden_warnings,
 )
-from driftwarden.gate.notification_size import MAX_BYTES
+from driftwarden.gate.messages.size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.model.plan import RevertStatus
 from tests.unit.gate.conftest import EXECUTION, NOW, make_refusal, make_resource

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.documents import PlanDocument
-from driftwarden.gate.notification import (
+from driftwarden.gate.messages.notification import (
     build_approval_notification,
     build_outcome_notification,
     build_rejected_invocation_notification,
 )
-from driftwarden.gate.notification_text import render_cause, render_outcome_text
+from driftwarden.gate.messages.text import render_cause, render_outcome_text
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from tests.support.tables import table

@@ -7,13 +7,13 @@ from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock, patch
 
-from driftwarden.gate.pass_role import list_service_principals
-from driftwarden.gate.permission_check import RevertGrants, check_access, digest_physical_id
+from driftwarden.gate.iam.pass_role import list_service_principals
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access, digest_physical_id
 from driftwarden.remediation.permissions.required_access import Access
 from tests.support.scanners import make_record
 from tests.support.tables import table
 
-MODULE = "driftwarden.gate.permission_check"
+MODULE = "driftwarden.gate.iam.permission_check"
 FUNCTION = "Lambda::Function"
 ROLE = "arn:aws:iam::111122223333:role/path/worker"
 ADMIN = "OrganizationAccountAccessRole"

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.masked_values import MaskedValueDigests
-from driftwarden.gate.review import build_review
+from driftwarden.gate.messages.review import build_review
 from tests.support.tables import table
 from tests.unit.gate.builders import LINKS, make_document, make_step
 from tests.unit.gate.conftest import make_resource

@@ -11,8 +11,8 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.gate.resource_arns import ArnScope
-from driftwarden.gate.session_policy import build_grants, build_session_policy
+from driftwarden.gate.iam.resource_arns import ArnScope
+from driftwarden.gate.iam.session_policy import build_grants, build_session_policy
 from driftwarden.remediation.permissions.actions import MAX_SESSION_POLICY_CHARS, list_write_actions
 from driftwarden.remediation.permissions.write_permissions import is_read_action, uses_cloud_control
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
@@ -220,7 +220,7 @@ def test_indirect_actions(resource: ResourceState, action: str, arns: tuple[str,
 
 def test_dependent_write_is_not_granted_by_default() -> None:
     with patch(
-        "driftwarden.gate.session_policy.list_dependent_actions",
+        "driftwarden.gate.iam.session_policy.list_dependent_actions",
         return_value={"kms:DescribeKey", "kms:CreateGrant"},
     ):
         grants = build_grants(make_resource("SQS::Queue", "orders"), SCOPE)

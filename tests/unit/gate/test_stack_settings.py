@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import GateError
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.gate.permission_check import RevertGrants
+from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.secrets.redact import Redactor
 from tests.support.tables import table

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
-from driftwarden.gate.notification_fields import build_plan_entries
+from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 from driftwarden.remediation.text import list_item_notes
 from driftwarden.remediation.write.dependents import add_dependents

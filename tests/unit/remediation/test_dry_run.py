@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.gate.permission_check import RevertGrants, check_access
+from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
 from driftwarden.remediation.write.cloud_control.patch import Patch

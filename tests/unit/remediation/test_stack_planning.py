@@ -13,8 +13,8 @@ import pytest
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Acceptance, DeletedResource, LiveResource, ReadFailure, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.gate.resource_arns import ArnScope
-from driftwarden.gate.session_policy import build_grants
+from driftwarden.gate.iam.resource_arns import ArnScope
+from driftwarden.gate.iam.session_policy import build_grants
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.plan.recreation import prepare_recreation

@@ -12,7 +12,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
 from driftwarden.findings.store import load_history
 from driftwarden.gate.client import ApprovalClient
-from driftwarden.gate.notification_fields import build_stack_fields
+from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.selection import search_stacks

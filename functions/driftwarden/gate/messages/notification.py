@@ -12,7 +12,6 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
-from driftwarden.gate.console_links import build_execution_url, build_state_machine_url
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
     SHORT_ID_LENGTH,
@@ -21,7 +20,8 @@ from driftwarden.gate.documents import (
     RunOutcome,
     RunStatus,
 )
-from driftwarden.gate.notification_fields import (
+from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
+from driftwarden.gate.messages.fields import (
     MAX_NAME_LENGTH,
     MAX_TEXT_LENGTH,
     build_decision_inputs,
@@ -33,8 +33,8 @@ from driftwarden.gate.notification_fields import (
     count_omitted,
     truncate_optional,
 )
-from driftwarden.gate.notification_size import build_largest_fitting, fits_in_message
-from driftwarden.gate.notification_text import (
+from driftwarden.gate.messages.size import build_largest_fitting, fits_in_message
+from driftwarden.gate.messages.text import (
     render_approval_text,
     render_outcome_text,
     render_rejected_invocation_text,

@@ -12,7 +12,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.gate.documents import RunOutcome
-from driftwarden.gate.notification_fields import build_nested_input
+from driftwarden.gate.messages.fields import build_nested_input
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.reports.display import format_id
 

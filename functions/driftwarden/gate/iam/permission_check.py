@@ -13,8 +13,8 @@ from functools import cached_property
 
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.installation import Installation, get_installation
-from driftwarden.gate.admin_roles import find_admin_role
-from driftwarden.gate.pass_role import list_service_principals
+from driftwarden.gate.iam.admin_roles import find_admin_role
+from driftwarden.gate.iam.pass_role import list_service_principals
 from driftwarden.remediation.permissions.actions import list_default_types
 from driftwarden.remediation.permissions.required_access import (
     Access,

@@ -7,15 +7,15 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.gate.console_links import build_state_machine_url
 from driftwarden.gate.documents import PlanDocument
 from driftwarden.gate.masked_values import MaskedValueDigests
-from driftwarden.gate.notification import NotificationLinks
-from driftwarden.gate.notification_fields import (
+from driftwarden.gate.messages.console_links import build_state_machine_url
+from driftwarden.gate.messages.fields import (
     MAX_NAME_LENGTH,
     build_decision_inputs,
     build_plan_entries,
 )
+from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.scope import describe_scope
 
 MAX_LIST_BYTES: Final = 100_000
