@@ -41,7 +41,7 @@ endif
 
 # The test paths in ARGS, and those of them that need the emulator, the CDK or the IAM simulator.
 TEST_PATHS = $(filter tests/%,$(ARGS))
-NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/faults% tests/infra% tests/lifecycle% tests/recordings%,$(TEST_PATHS)),all)
+NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/integration%,$(TEST_PATHS)),all)
 
 .PHONY: help setup demo install smoke test test-slow test-all test-runtime check lint types style template dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 

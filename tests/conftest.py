@@ -28,6 +28,7 @@ from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
 from tests.support.caches import install_botocore_caches, install_moto_caches
+from tests.support.paths import ROOT
 
 BASE64_RUN = re.compile(r"[A-Za-z0-9+/_-]{8,}")
 JSON_ESCAPE = re.compile(r"\\(?:u([0-9a-fA-F]{4})|([\"\\\\/bfnrt']))")
@@ -83,13 +84,13 @@ def pytest_sessionfinish() -> None:
     gc.freeze()
 
 
-REAL_ENDPOINTS = frozenset({"e2e", "faults", "benchmarks"})
+REAL_ENDPOINTS = (ROOT / "tests/e2e", ROOT / "tests/benchmarks")
 
 
 @pytest.fixture(autouse=True)
 def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip backoff and rate limit delays in tests that use an in-process emulator."""
-    if not REAL_ENDPOINTS & {*request.path.parts}:
+    if not any(request.path.is_relative_to(folder) for folder in REAL_ENDPOINTS):
         clock = SimpleNamespace(sleep=lambda seconds: None, monotonic=time.monotonic)
         monkeypatch.setattr(botocore.endpoint, "time", clock)
         monkeypatch.setattr(quotas, "time", clock)

@@ -53,7 +53,7 @@ class Deployment:
     def synthesize(self, folder: Path, configuration: Path = CONFIGURATION) -> None:
         """Synthesize the cloud assembly for a configuration file."""
         configured = ("-c", "target=local", "-c", f"config={configuration}")
-        # Template validation is covered by `tests/infra`.
+        # Template validation is covered by `tests/integration/infra`.
         run_cdk(self._emulator, "synth", "--quiet", "--no-validation", "--output", str(folder), *configured)
         pack(folder)
 

@@ -1,7 +1,7 @@
 """Correct MiniStack's IAM evaluation where it differs from AWS, and log every denial.
 
 This module runs inside the emulator's process. MiniStack ignores `iam:PassRole`, role paths and the calls
-that services make for the caller; `tests/infra/simulator.py` covers those.
+that services make for the caller; `tests/support/infra/simulator.py` covers those.
 """
 
 from __future__ import annotations

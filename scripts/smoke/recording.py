@@ -1,4 +1,4 @@
-"""Records what AWS answers during a scan. `tests/recordings/smoke` replays such recordings."""
+"""Records what AWS answers during a scan. `tests/unit/scripts/smoke` replays such recordings."""
 
 from __future__ import annotations
 

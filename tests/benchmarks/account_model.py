@@ -16,7 +16,7 @@ from typing import Final, TypeAlias
 
 from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, RateLimiter, get_quota
 from tests.benchmarks.floor import Requests
-from tests.faults.quotas import QuotaBucket, ServiceQuota
+from tests.support.faults.quotas import QuotaBucket, ServiceQuota
 
 _LATENCY: Final = 0.04
 _STARTUP_SECONDS: Final = 1.5

@@ -20,7 +20,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.reports.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
-from tests.support.handlers import DeployedHandlers
+from tests.support.handlers.deployed import DeployedHandlers
 
 ESTATE_STACKS: Final = 10_000
 ESTATE_REGIONS: Final = 200

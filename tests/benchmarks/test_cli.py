@@ -19,12 +19,13 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.core.model import ResourceState
-from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import build
 from tests.benchmarks.sequential import time_sequential_reads
+from tests.support.paths import SHARED
 
-PROXY: Final = ROOT.parent / "shared" / "tools" / "latency_proxy.py"
+PROXY: Final = SHARED / "tools" / "latency_proxy.py"
 DRIFTWARDEN: Final = Path(sys.executable).parent / "driftwarden"
 
 

@@ -25,9 +25,9 @@ from scan_stack.comparison import Comparison
 from scan_stack.context import Invocation, create_context
 from scan_stack.pipeline import run_scan
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
-from tests.faults.proxy import FaultProxy
-from tests.faults.quotas import AccountThrottler, VirtualClock
-from tests.support.publishing import load_environment, publish_comparison
+from tests.support.faults.proxy import FaultProxy
+from tests.support.faults.quotas import AccountThrottler, VirtualClock
+from tests.support.notifications.publishing import load_environment, publish_comparison
 
 STACKS: Final = int(os.environ.get("FLEET_STACKS", "1000"))
 MAX_CONCURRENCY: Final = 20

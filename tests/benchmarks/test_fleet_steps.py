@@ -29,9 +29,9 @@ from driftwarden.reports.storage.keys import FLEETS, HISTORIES, build_history_ke
 from scan_stack.handler import handler as scan_stack
 from scripts.emulator.server import ROOT
 from tests.benchmarks.fleet_step import CONTEXT, DiskBucket
-from tests.handlers.alerts.memory_aws import ACCOUNT
-from tests.handlers.alerts.tool_estate import REGION, MemoryAccount, build_queue
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue
 
 STACKS: Final = int(os.environ.get("FLEET_STEP_STACKS", "10000"))
 FINDINGS: Final = 12

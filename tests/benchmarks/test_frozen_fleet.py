@@ -17,10 +17,10 @@ from driftwarden.reports.formats import jsonl
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, Emulator
 from scripts.synthesis import synthesize
-from tests.e2e.fleet import run_fleet
-from tests.infra.simulator import SimulatedRole
-from tests.infra.test_simulated_permissions import CONFIG
-from tests.recordings.test_recorded_cases import GOLDEN
+from tests.integration.infra.test_simulated_permissions import CONFIG
+from tests.integration.scan.test_recorded_cases import GOLDEN
+from tests.support.e2e.fleet import run_fleet
+from tests.support.infra.simulator import SimulatedRole
 
 pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases are not beside the checkout")
 

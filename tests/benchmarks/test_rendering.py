@@ -15,8 +15,8 @@ from driftwarden.core.model import Outcome, StackRef, StateOrigin
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.formats import FORMATS
 from driftwarden.secrets import Redactor
-from tests.support.report_builders import make_report, make_resource
-from tests.support.report_fixtures import make_scan_metadata
+from tests.support.reports.builders import make_report, make_resource
+from tests.support.reports.fixtures import make_scan_metadata
 
 RESOURCES = 1_000
 CHANGES = 5

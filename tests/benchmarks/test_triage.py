@@ -28,7 +28,7 @@ from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
 from scripts.emulator.server import ACCOUNT, Emulator
 from tests.benchmarks.mixed_stack import DelayedClients, build
-from tests.support.publishing import create_listed_context, publish_comparison
+from tests.support.notifications.publishing import create_listed_context, publish_comparison
 
 DELAY: Final = 0.04
 TARGET_OVERHEAD: Final = "5 % at the most"

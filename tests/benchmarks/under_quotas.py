@@ -13,8 +13,8 @@ import sys
 import time
 from urllib.parse import urlsplit
 
-from tests.faults.proxy import FaultProxy
-from tests.faults.quotas import AccountThrottler
+from tests.support.faults.proxy import FaultProxy
+from tests.support.faults.quotas import AccountThrottler
 
 
 def main(command: list[str]) -> int:

@@ -14,7 +14,7 @@ from tests.support.workers import build_once
 
 @pytest.fixture(scope="module", autouse=True)
 def speed_up_cdk(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Compile the CDK CLI once, and leave template validation to `tests/infra`."""
+    """Compile the CDK CLI once, and leave template validation to `tests/integration/infra`."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("NODE_COMPILE_CACHE", str(tmp_path_factory.getbasetemp() / "node-cache"))
         patch.setenv("CDK_VALIDATION", "false")

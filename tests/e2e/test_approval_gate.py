@@ -14,8 +14,8 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import REGION, Emulator
-from tests.e2e.gate import GateDriver, PendingRun
-from tests.e2e.refusals import REFUSALS, build_archive, edit_archive
+from tests.support.e2e.gate import GateDriver, PendingRun
+from tests.support.e2e.refusals import REFUSALS, build_archive, edit_archive
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -14,7 +14,7 @@ from scripts.emulator.deployment import Alert, Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
 from scripts.emulator.server import REGION, Emulator
-from tests.e2e.change_events import build_change_event, send_change_event
+from tests.support.e2e.change_events import build_change_event, send_change_event
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

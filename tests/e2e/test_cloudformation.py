@@ -10,8 +10,8 @@ import pytest
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.orders import ORDERS, PARTNER_SECRET, deploy_orders, get_variables, set_variables
 from scripts.emulator.server import Emulator
-from tests.e2e.fleet import run_fleet
-from tests.e2e.gate import GateDriver
+from tests.support.e2e.fleet import run_fleet
+from tests.support.e2e.gate import GateDriver
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

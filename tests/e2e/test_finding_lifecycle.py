@@ -17,8 +17,8 @@ from driftwarden.reports.storage.keys import build_history_key
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
-from tests.faults.kinds import send_access_denied
-from tests.faults.proxy import FaultProxy
+from tests.support.faults.kinds import send_access_denied
+from tests.support.faults.proxy import FaultProxy
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

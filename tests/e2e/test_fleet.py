@@ -17,7 +17,7 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS, apply_edits
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import Emulator
-from tests.e2e.fleet import run_fleet
+from tests.support.e2e.fleet import run_fleet
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

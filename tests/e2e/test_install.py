@@ -14,8 +14,8 @@ from scripts.emulator.server import ACCOUNT, Emulator
 from scripts.install import command
 from scripts.install.package import Package
 from scripts.install.stacks import Stack, StackFailed
-from tests.e2e.install import run_install
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
+from tests.support.e2e.install import run_install
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

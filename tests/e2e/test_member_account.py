@@ -13,10 +13,10 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
-from tests.e2e.change_events import build_change_event, send_change_event
-from tests.e2e.fleet import run_fleet
-from tests.e2e.gate import GateDriver
-from tests.support.alerts import format_email
+from tests.support.e2e.change_events import build_change_event, send_change_event
+from tests.support.e2e.fleet import run_fleet
+from tests.support.e2e.gate import GateDriver
+from tests.support.notifications.alerts import format_email
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -11,7 +11,7 @@ import pytest
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import STATE_BUCKET
 from scripts.emulator.server import REGION, Emulator
-from tests.e2e.gate import GateDriver
+from tests.support.e2e.gate import GateDriver
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

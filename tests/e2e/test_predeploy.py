@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from scripts.emulator.server import Emulator
-from tests.support.assembly import get_verdicts, write_assembly
-from tests.support.cli import invoke_cli_without_capsys
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.cloudformation.assembly import get_verdicts, write_assembly
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -12,10 +12,10 @@ import pytest
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import STATE_BUCKET
 from scripts.emulator.server import REGION, Emulator
-from tests.e2e.gate import GateDriver, PendingRun
-from tests.handlers.shop_stack import zip_code
-from tests.support.alerts import format_email
-from tests.support.commands import extract_commands, find_command, find_input
+from tests.support.cli.printed_commands import extract_commands, find_command, find_input
+from tests.support.e2e.gate import GateDriver, PendingRun
+from tests.support.handlers.shop_stack import zip_code
+from tests.support.notifications.alerts import format_email
 
 pytestmark = pytest.mark.e2e
 

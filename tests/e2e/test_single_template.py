@@ -10,10 +10,10 @@ from scripts.demo.sample_stack import SampleStack
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.install import command
-from tests.e2e import migration
-from tests.e2e.gate import GateDriver
-from tests.e2e.install import load_package, run_install
-from tests.e2e.on_call import Person, respond_to_alert
+from tests.support.e2e import migration
+from tests.support.e2e.gate import GateDriver
+from tests.support.e2e.install import load_package, run_install
+from tests.support.e2e.on_call import Person, respond_to_alert
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

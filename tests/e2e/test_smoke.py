@@ -26,9 +26,9 @@ from scripts.smoke import cleanup, run, samples
 from scripts.smoke.names import RunNames
 from scripts.smoke.report import RESULT
 from scripts.smoke.restrictions import restrict_template
-from tests.e2e.install import load_package
-from tests.e2e.smoke import list_resources, run_smoke
-from tests.support.replay import replay_scan
+from tests.support.e2e.install import load_package
+from tests.support.e2e.smoke import list_resources, run_smoke
+from tests.support.recordings.replay import replay_scan
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Final
 
 import pytest
 
 from scripts.generate import cli_reference, config_reference
+from tests.support.paths import ROOT
 
-ROOT: Final = Path(__file__).parents[2]
 RETIRED: Final = {
     "rule file": r"ignore file",
     "expected value": r"\bbaselines?\b",

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.e2e.tutorial import PAGE
-from tests.support.transcripts import OutputMatcher, Step, parse_steps
+from tests.support.docs.transcripts import OutputMatcher, Step, parse_steps
+from tests.support.e2e.tutorial import PAGE
 
 SHOWN = [
     "Plan 1906bbc49a36 for account 000000000000",

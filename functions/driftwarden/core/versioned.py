@@ -2,7 +2,7 @@
 
 A release adds fields without changing `schemaVersion`, and every release keeps the fields that it does not
 know. The version increases for a change that an older release must not ignore, such as a new enumeration
-value. The model's `parse` must then convert the earlier versions (see `tests/handlers/releases`).
+value. The model's `parse` must then convert the earlier versions (see `tests/support/releases`).
 """
 
 from dataclasses import fields, replace

@@ -17,7 +17,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.sessions import create_session, fetch_role_credentials
 from driftwarden.core.errors import DriftwardenError
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
 
 ROLE = "arn:aws:iam::111122223333:role/reader"
 OPTIONS = {"RoleSessionName": "scan", "Policy": "{}", "ExternalId": "external"}

@@ -23,7 +23,7 @@ from botocore.parsers import ResponseParserFactory
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.validation import MalformedResponseError, create_validating_session
 from driftwarden.core.errors import ConfigurationError
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
 
 HttpResponse = tuple[int, dict[str, str], bytes]
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from moto import mock_aws
 
-from tests.support.cli import CliResult, invoke_cli, use_fake_credentials
+from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 
 REGION = "us-east-1"

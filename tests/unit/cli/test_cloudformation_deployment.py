@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import StackScanTarget
 from infra.config.models import load_config
-from tests.support.cloudformation import NESTED, FakeCloudFormation
+from tests.support.cloudformation.fake import NESTED, FakeCloudFormation
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, create_queue
 
 

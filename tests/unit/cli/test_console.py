@@ -13,7 +13,7 @@ from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, StackRef
 from driftwarden.secrets import Redactor
-from tests.support.report_builders import make_report, make_resource
+from tests.support.reports.builders import make_report, make_resource
 
 
 def _capture_stdout(monkeypatch: pytest.MonkeyPatch, encoding: str) -> io.BytesIO:

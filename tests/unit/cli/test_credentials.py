@@ -10,7 +10,7 @@ import pytest
 from botocore import exceptions
 from botocore.client import BaseClient
 
-from tests.support.cli import invoke_cli, use_fake_credentials
+from tests.support.cli.runner import invoke_cli, use_fake_credentials
 from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 CONFIG = """

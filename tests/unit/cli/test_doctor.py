@@ -24,7 +24,7 @@ from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.secrets import Redactor
-from tests.support.report_builders import ScannedResource, make_report, make_resource
+from tests.support.reports.builders import ScannedResource, make_report, make_resource
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 
 SHOP = StackRef("Shop", REGION)

@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.state.control import ControlStore
 from driftwarden.state.store import StateStore
-from tests.support.cli import CDKD_NOTE
+from tests.support.cli.runner import CDKD_NOTE
 from tests.unit.cli.conftest import (
     BUCKET,
     REGION,

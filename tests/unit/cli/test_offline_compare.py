@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.cli.offline_compare import compare_lines
-from tests.support.cli import invoke_cli
+from tests.support.cli.runner import invoke_cli
 
 
 def build_case(**fields: Any) -> Any:

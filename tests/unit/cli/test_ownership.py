@@ -11,7 +11,7 @@ import boto3
 import pytest
 
 from driftwarden.cli.console import ConsoleOutput
-from tests.support.cloudformation import FakeCloudFormation
+from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.unit.cli.conftest import ACCOUNT, CliRunner, put_state
 
 REVERT = ("drift", "Shop", "--revert", "--remove-undeclared", "--yes")

@@ -17,7 +17,7 @@ from driftwarden.reports.preview import format_preview
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
-from tests.support.report_builders import make_report, make_resource
+from tests.support.reports.builders import make_report, make_resource
 from tests.unit.cli.conftest import SECRET, CliRunner, build_queue_state, create_queue, put_state
 
 EARLY_PREVIEW = (

@@ -8,7 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
-from tests.support.cli import CliResult
+from tests.support.cli.runner import CliResult
 from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, CliRunner, put_state
 
 KEY = f"cdkd/Shop/{REGION}/state.json"

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, StackRef
-from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
+from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format
 CLUSTER = f"arn:aws:rds:{{}}:{ACCOUNT}:cluster:{{}}".format

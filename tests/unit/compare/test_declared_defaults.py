@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
+from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 ALL_TRAFFIC = {"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
 NO_RECOVERY = {"PointInTimeRecoveryEnabled": False}

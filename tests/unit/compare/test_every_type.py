@@ -11,7 +11,7 @@ import pytest
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import get_schema, list_known_types
-from tests.support.schema_values import (
+from tests.support.resources.schema_values import (
     edit_scalar,
     generate_value,
     iter_leaf_paths,

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import replace_value
-from tests.support.captures import SOURCES, WatchedResource
+from tests.support.scan.captures import SOURCES, WatchedResource
 
 
 def watch(kind: str, template: Any, live: Any, source: str = "cloudformation") -> WatchedResource:

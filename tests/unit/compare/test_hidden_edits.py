@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
+from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 PUBLIC = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*"}]}
 FOREIGN_KEY = f"arn:aws:kms:{REGION}:444455556666:key/1"

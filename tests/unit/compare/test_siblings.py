@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.compare import ComparisonResult
 from driftwarden.core.model import ResourceState
-from tests.support.siblings import SIBLING_CASES
+from tests.support.compare.siblings import SIBLING_CASES
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

@@ -10,8 +10,8 @@ import pytest
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.resources.registry import find_parent_type
+from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 from tests.unit.compare.conftest import build_record
-from tests.unit.compare.deployed import ACCOUNT, REGION, Deployed
 
 
 def call(service: str, action: str, **parameters: Any) -> dict[str, Any]:

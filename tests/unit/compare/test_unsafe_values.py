@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.cli.offline_compare import compare_lines
 from driftwarden.core.model import ResourceState
-from tests.support.captures import SOURCES, WatchedResource
+from tests.support.scan.captures import SOURCES, WatchedResource
 
 
 def connect(access: str) -> dict[str, Any]:

@@ -32,7 +32,7 @@ from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.state.lock import LockBody, read_lock
 from driftwarden.state.schema import decode_document, read_document
-from tests.unit.state.fake_bucket import FakeStateBucket
+from tests.support.state.fake_bucket import FakeStateBucket
 
 REF = StackRef("Shop", "eu-west-1")
 ORIGIN = StateOrigin(bucket="state", key="k", etag='"e"')

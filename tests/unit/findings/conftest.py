@@ -1,6 +1,6 @@
 """Fixtures for the tests of finding histories."""
 
-from tests.support.report_fixtures import (
+from tests.support.reports.fixtures import (
     deliver,
     destinations,
     document,

@@ -12,7 +12,7 @@ from driftwarden.findings.automation import EditReview, Verdict
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.model import ConfirmedValue, FindingState, Revisions
 from driftwarden.findings.sent import SentAlert
-from tests.unit.notifications.builders import CRITICAL, HIGH, LOW, NOW, ago, make_finding, make_sent
+from tests.support.notifications.builders import CRITICAL, HIGH, LOW, NOW, ago, make_finding, make_sent
 
 
 def make_edit(role: str = "", state: AuthorState = AuthorState.CONFIRMED, **fields: Any) -> Edit:

@@ -8,8 +8,8 @@ import pytest
 
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import NotComparedCause
-from tests.support.report_builders import ScannedResource
-from tests.unit.findings.timelines import ScanTimeline, make_unread
+from tests.support.findings.timelines import ScanTimeline, make_unread
+from tests.support.reports.builders import ScannedResource
 
 
 def deny(*names: str, logical_id: str = "Queue") -> ScannedResource:

@@ -13,8 +13,7 @@ from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppress
 from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState
-from tests.support.report_builders import ScannedResource, as_ignored, make_resource
-from tests.unit.findings.timelines import (
+from tests.support.findings.timelines import (
     HOUR,
     Factory,
     ScanTimeline,
@@ -24,6 +23,7 @@ from tests.unit.findings.timelines import (
     make_drifted,
     make_unread,
 )
+from tests.support.reports.builders import ScannedResource, as_ignored, make_resource
 
 
 class TestAlertPolicy:

@@ -9,7 +9,7 @@ from driftwarden.findings.last_scan import summarize_scan
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.secrets import Redactor
-from tests.support.report_builders import make_report, make_resource
+from tests.support.reports.builders import make_report, make_resource
 
 
 def test_long_gap_keeps_the_fix_at_its_end() -> None:

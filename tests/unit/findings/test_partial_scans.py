@@ -13,8 +13,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.findings import store as history_store
 from driftwarden.fleet.report import build_row
 from driftwarden.reports.document import ScanReport
-from tests.support.report_builders import ScannedResource
-from tests.unit.findings.timelines import (
+from tests.support.findings.timelines import (
     HOUR,
     Factory,
     ScanTimeline,
@@ -24,6 +23,7 @@ from tests.unit.findings.timelines import (
     make_drifted,
     make_unread,
 )
+from tests.support.reports.builders import ScannedResource
 
 QUEUE = ("Queue",)
 

@@ -9,15 +9,15 @@ import pytest
 from driftwarden.core.errors import AlreadyDecided, GateError, UnknownPlan
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.keys import build_decision_key, build_plan_key, build_vote_key
-from tests.support.memory_bucket import MemoryBucket
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     RUN_FIELDS,
     make_decision,
     make_document,
     make_request,
     make_step,
 )
+from tests.support.reports.memory_bucket import MemoryBucket
+from tests.support.tables import table
 
 PLAN = make_document(make_step())
 PLAN_KEY = build_plan_key(PLAN.plan.ref, PLAN.plan_id)

@@ -22,15 +22,15 @@ from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
-from tests.support.memory_bucket import MemoryBucket
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     make_decision,
     make_document,
     make_outcome,
     make_request,
     make_step,
 )
+from tests.support.reports.memory_bucket import MemoryBucket
+from tests.support.tables import table
 from tests.unit.gate.conftest import NOW
 
 MACHINES = {

@@ -7,9 +7,7 @@ from typing import Any
 
 from driftwarden.findings.event import FindingEvent
 from driftwarden.gate.event_log import list_open_requests, log_outcome, log_request
-from tests.support.memory_bucket import MemoryBucket
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     make_decision,
     make_outcome,
     make_plan,
@@ -17,6 +15,8 @@ from tests.unit.gate.builders import (
     make_result,
     make_step,
 )
+from tests.support.reports.memory_bucket import MemoryBucket
+from tests.support.tables import table
 from tests.unit.gate.conftest import NOW
 
 PLAN = make_plan(make_step(severity="high"))

@@ -13,8 +13,8 @@ from botocore.exceptions import ClientError, ReadTimeoutError
 
 from driftwarden.core.errors import ServiceUnavailableError, UnverifiedInvocationError
 from driftwarden.gate.execution_verifier import ExecutionInfo, ExecutionVerifier
+from tests.support.gate.builders import make_decision
 from tests.support.tables import table
-from tests.unit.gate.builders import make_decision
 
 MACHINE = "arn:aws:states:eu-central-1:1:stateMachine:Driftwarden"
 RUN = "arn:aws:states:eu-central-1:1:execution:Driftwarden-run:p-1"

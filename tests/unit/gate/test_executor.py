@@ -22,10 +22,7 @@ from driftwarden.remediation.model.plan import PlanContent, PlannedResource, Pla
 from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from driftwarden.secrets.redact import Redactor
-from tests.support.memory_bucket import MemoryBucket
-from tests.support.scanners import make_record, make_scanner, rescan_offline
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     STATE,
     make_change,
     make_decision,
@@ -35,6 +32,9 @@ from tests.unit.gate.builders import (
     make_result,
     make_step,
 )
+from tests.support.reports.memory_bucket import MemoryBucket
+from tests.support.scanners import make_record, make_scanner, rescan_offline
+from tests.support.tables import table
 from tests.unit.gate.conftest import make_refusal
 
 STEP = make_step()

@@ -5,8 +5,8 @@ from __future__ import annotations
 from unittest.mock import Mock
 
 from driftwarden.gate.expiry import EndedFindings
+from tests.support.gate.builders import make_plan, make_step
 from tests.support.tables import table
-from tests.unit.gate.builders import make_plan, make_step
 
 PLAN = make_plan(make_step("A"), make_step("B"), last_ended_at="02:00")
 

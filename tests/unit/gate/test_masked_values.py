@@ -6,8 +6,8 @@ from unittest.mock import Mock
 
 from driftwarden.gate.masked_values import digest_masked_values, load_masked_value_check
 from driftwarden.remediation.model.plan import PlanContent
+from tests.support.gate.builders import make_plan, make_removal, make_step
 from tests.support.tables import table
-from tests.unit.gate.builders import make_plan, make_removal, make_step
 
 
 def make_masked_plan(digest: str) -> PlanContent:

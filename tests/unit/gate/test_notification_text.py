@@ -16,8 +16,7 @@ from driftwarden.gate.messages.notification import (
 from driftwarden.gate.messages.text import render_cause, render_outcome_text
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     LINKS,
     make_change,
     make_decision,
@@ -30,6 +29,7 @@ from tests.unit.gate.builders import (
     make_step,
     make_verification,
 )
+from tests.support.tables import table
 from tests.unit.gate.conftest import make_refusal, make_resource
 
 DRIFTED = make_verification(still_drifted=[make_drift("f1"), make_drift("f2")])

@@ -11,8 +11,7 @@ from driftwarden.gate.record_text import (
     render_requests,
     serialize_plan_record,
 )
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     RUN_FIELDS,
     STATE,
     make_decision,
@@ -23,6 +22,7 @@ from tests.unit.gate.builders import (
     make_step,
     make_verification,
 )
+from tests.support.tables import table
 
 RECORD = PlanRecord(
     plan=make_document(make_step()), number=1, execution="run", status="RUNNING", decision=None, outcome=None

@@ -36,8 +36,7 @@ from driftwarden.gate.rules import (
     verify_resources,
 )
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RevertStatus
-from tests.support.tables import table
-from tests.unit.gate.builders import (
+from tests.support.gate.builders import (
     make_decision,
     make_plan,
     make_removal,
@@ -45,6 +44,7 @@ from tests.unit.gate.builders import (
     make_step,
     make_verification,
 )
+from tests.support.tables import table
 from tests.unit.gate.conftest import NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]

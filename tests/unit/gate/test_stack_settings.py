@@ -12,8 +12,8 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.secrets.redact import Redactor
+from tests.support.gate.builders import make_plan
 from tests.support.tables import table
-from tests.unit.gate.builders import make_plan
 
 MODULE = "driftwarden.gate.stack_settings"
 STACK = RevertibleStack(

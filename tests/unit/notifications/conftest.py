@@ -12,9 +12,10 @@ from typing import Any
 
 import pytest
 
-from tests.support.publishing import PublishResult
-from tests.support.report_builders import ScannedResource
-from tests.support.report_fixtures import (
+from tests.support.findings.timelines import START
+from tests.support.notifications.publishing import PublishResult
+from tests.support.reports.builders import ScannedResource
+from tests.support.reports.fixtures import (
     deliver,
     destinations,
     document,
@@ -25,7 +26,6 @@ from tests.support.report_fixtures import (
     redactor,
     timeline,
 )
-from tests.unit.findings.timelines import START
 
 __all__ = [
     "deliver",

@@ -17,10 +17,10 @@ from driftwarden.notifications.alert.render import render_alert
 from driftwarden.reports.document import ScannerInfo, ScanReport
 from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import build_first_alert, format_email
-from tests.support.commands import extract_commands
-from tests.support.report_builders import ScannedResource
-from tests.unit.findings.timelines import ScanTimeline
+from tests.support.cli.printed_commands import extract_commands
+from tests.support.findings.timelines import ScanTimeline
+from tests.support.notifications.alerts import build_first_alert, format_email
+from tests.support.reports.builders import ScannedResource
 
 Factory = Callable[..., Any]
 SNS_LIMIT = 262_144

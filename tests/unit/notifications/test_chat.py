@@ -9,7 +9,7 @@ from typing import Any
 
 import jsonschema
 
-from tests.unit.findings.timelines import make_clean, make_critical, make_drifted
+from tests.support.findings.timelines import make_clean, make_critical, make_drifted
 from tests.unit.notifications.conftest import SinkHarness
 from tests.unit.reports.formats.conftest import HOSTILE_TEXT
 

@@ -16,7 +16,7 @@ from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import Situation, decide
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.updates import list_updates
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     DESTROYED,
     EARLIER,
     HIGH,
@@ -30,7 +30,7 @@ from tests.unit.notifications.builders import (
     make_sent,
     make_update,
 )
-from tests.unit.notifications.memory_sender import MemorySender
+from tests.support.notifications.memory_sender import MemorySender
 
 LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
 IN_CHAT: Final = make_update(route=Route.CHAT)

@@ -16,7 +16,7 @@ from driftwarden.notifications.causes import Change, Hold, Route, Update
 from driftwarden.notifications.delivery import claim_record, deliver, deliver_shared
 from driftwarden.notifications.policy import Situation, decide
 from driftwarden.notifications.updates import has_due_updates, list_updates
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     EARLIER,
     HIGH,
     ID,
@@ -30,7 +30,7 @@ from tests.unit.notifications.builders import (
     make_sent,
     make_update,
 )
-from tests.unit.notifications.memory_sender import MemorySender
+from tests.support.notifications.memory_sender import MemorySender
 
 FLEET: Final = Situation(now=NOW, fleet="shops")
 LISTED: Final = Situation(now=NOW)

@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT, group_updates
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     CRITICAL,
     DESTROYED,
     DRIFT,

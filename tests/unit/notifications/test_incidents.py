@@ -24,8 +24,7 @@ from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import Situation, decide
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
-from tests.support.pager import URGENT_TOPIC
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
     HIGH,
@@ -42,7 +41,8 @@ from tests.unit.notifications.builders import (
     make_sent,
     make_update,
 )
-from tests.unit.notifications.memory_sender import MemorySender
+from tests.support.notifications.memory_sender import MemorySender
+from tests.support.notifications.pager import URGENT_TOPIC
 
 PAGED: Final = SentRecord(urgent={ID: make_sent(CRITICAL, incident="old")})
 ANSWERED: Final = SentRecord(urgent={ID: make_sent(None)})

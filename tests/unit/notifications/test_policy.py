@@ -28,10 +28,10 @@ from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import assume_ends
-from tests.support.report_builders import ScannedResource, make_report
-from tests.support.report_fixtures import make_scan_metadata
-from tests.unit.findings.timelines import HOUR, START, make_clean, make_critical, make_drifted, make_unread
+from tests.support.findings.timelines import HOUR, START, make_clean, make_critical, make_drifted, make_unread
+from tests.support.notifications.alerts import assume_ends
+from tests.support.reports.builders import ScannedResource, make_report
+from tests.support.reports.fixtures import make_scan_metadata
 
 R = TypeVar("R", bound=FactRecord)
 

@@ -13,7 +13,7 @@ from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import DAY, WEEK, Situation, decide, find_due_reminders
 from driftwarden.notifications.updates import WEEKLY
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     DESTROYED,
     DRIFT,
     EARLIER,

@@ -17,8 +17,8 @@ from driftwarden.findings import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor
-from tests.support.alerts import format_email
-from tests.support.report_builders import ScannedResource
+from tests.support.notifications.alerts import format_email
+from tests.support.reports.builders import ScannedResource
 
 Factory = Callable[..., Any]
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)

@@ -15,7 +15,7 @@ from driftwarden.notifications.comparison import get_notice_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import DAY
 from driftwarden.notifications.recording import record_messages, record_updates
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     DESTROYED,
     EARLIER,
     ENDED_TAG,

@@ -16,7 +16,7 @@ from driftwarden.findings.sent import SentRecord
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.comparison import describe_transient, get_notice_id
 from driftwarden.notifications.updates import WEEKLY, has_due_updates, list_updates
-from tests.unit.notifications.builders import (
+from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
     HIGH,

@@ -13,8 +13,8 @@ import pytest
 
 from driftwarden.core.errors import StateUnreadable, UsageError
 from driftwarden.predeploy.assembly import read_assembly, select_new_stacks
-from tests.support.assembly import write_assembly
-from tests.support.cli import invoke_cli
+from tests.support.cli.runner import invoke_cli
+from tests.support.cloudformation.assembly import write_assembly
 
 EMPTY: Any = {"Resources": {}}
 SECRET = "quiet-heron"

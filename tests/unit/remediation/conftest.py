@@ -21,7 +21,7 @@ from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
 
 Requests = list[tuple[str, dict[str, Any]]]
 RunUpdate = Callable[..., Requests]

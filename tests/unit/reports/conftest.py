@@ -1,6 +1,6 @@
 """Fixtures for report tests."""
 
-from tests.support.report_fixtures import (
+from tests.support.reports.fixtures import (
     destinations,
     document,
     drifted,

@@ -18,7 +18,7 @@ from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StateOri
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.redact import Redactor
 from scripts.generate.json_schemas import render_schema
-from tests.support.report_builders import ScannedResource, as_ignored, as_undeclared
+from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared
 
 Factory = Callable[..., Any]
 SECRET = "correct-horse-battery"

@@ -29,7 +29,7 @@ from driftwarden.fleet.report import (
 )
 from driftwarden.reports.document import ScanReport
 from scripts.generate.json_schemas import render_schema
-from tests.unit.findings.timelines import (
+from tests.support.findings.timelines import (
     HOUR,
     START,
     Factory,
@@ -39,7 +39,7 @@ from tests.unit.findings.timelines import (
     make_drifted,
     make_unread,
 )
-from tests.unit.reports.html_assertions import (
+from tests.support.reports.html_assertions import (
     ParsedPage,
     assert_accessible,
     assert_self_contained,

@@ -19,7 +19,7 @@ from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.safe_json import MAX_DEPTH, dumps
 from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, SecretText, StackRef
 from driftwarden.reports.formats.cdkd import build_stack_object
-from tests.support.report_builders import ScannedResource, as_ignored, as_undeclared, make_report
+from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared, make_report
 
 Factory = Callable[..., ScannedResource]
 

@@ -18,7 +18,7 @@ from driftwarden.findings.scan_lease import LeaseAcquired, acquire_lease, releas
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_alert
 from driftwarden.reports.storage.s3 import ReportBucket
-from tests.support.report_builders import ScannedResource
+from tests.support.reports.builders import ScannedResource
 
 Factory = Callable[..., Any]
 NOW = datetime(2025, 1, 31, tzinfo=UTC)

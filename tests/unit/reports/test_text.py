@@ -11,7 +11,7 @@ from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.lines import MAX_VALUE_LENGTH
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
 from driftwarden.reports.text import format_report
-from tests.support.report_builders import (
+from tests.support.reports.builders import (
     ScannedResource,
     as_ignored,
     as_undeclared,

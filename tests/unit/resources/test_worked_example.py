@@ -15,9 +15,9 @@ from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from tests.lifecycle.requests import capture_writes, make_resource_state
-from tests.registry import test_coverage, test_declarations, test_evidence, test_writes
-from tests.support.guides import read_blocks
+from tests.support.docs.guides import read_blocks
+from tests.support.reverts.requests import capture_writes, make_resource_state
+from tests.unit.resources import test_coverage, test_declarations, test_evidence, test_writes
 
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
 CHANNEL_RESPONSE: Final[dict[str, Any]] = {

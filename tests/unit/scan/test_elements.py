@@ -12,7 +12,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import Wildcard, format_path, parse_path
 from driftwarden.core.model import Acceptance, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from tests.support.captures import ScannerMemory
+from tests.support.scan.captures import ScannerMemory
 from tests.support.scanners import make_record, scan_offline
 
 GROUP, BALANCER = "EC2::SecurityGroup", "ElasticLoadBalancingV2::LoadBalancer"

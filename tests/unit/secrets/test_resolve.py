@@ -16,7 +16,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import NotComparedCause, ResourceState, StackState
 from driftwarden.secrets import LiveResolver, resolve_baseline
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from tests.support.cli import use_fake_credentials
+from tests.support.cli.runner import use_fake_credentials
 
 MakeRecord = Callable[..., ResourceState]
 MakeState = Callable[..., StackState]

@@ -8,6 +8,7 @@ import pytest
 
 from driftwarden.state.schema import NEWEST_VERSION
 from scripts.check_cdkd_versions import find_problem
+from tests.support.paths import ROOT
 
 
 @pytest.mark.parametrize(
@@ -30,5 +31,5 @@ def test_check_fails_for_a_new_or_missing_version(
 
 
 def test_documentation_names_the_versions() -> None:
-    page = Path(__file__).parents[3] / "docs/reference/cdkd.md"
+    page = ROOT / "docs/reference/cdkd.md"
     assert f"state versions 1 to {NEWEST_VERSION}" in page.read_text(encoding="utf-8")

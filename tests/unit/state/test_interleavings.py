@@ -16,7 +16,7 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
 from driftwarden.core.model import StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
-from tests.unit.state.fake_bucket import FakeStateBucket, SteppedProcess, raise_connection_lost
+from tests.support.state.fake_bucket import FakeStateBucket, SteppedProcess, raise_connection_lost
 
 REF = StackRef("Shop", "eu-west-1")
 LOCK, STATE = "lock.json", "state.json"

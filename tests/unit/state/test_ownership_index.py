@@ -18,7 +18,7 @@ from driftwarden.scan.sources import open_source
 from driftwarden.state.ownership import cloudformation, index
 from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
-from tests.support.cloudformation import NESTED, FakeCloudFormation
+from tests.support.cloudformation.fake import NESTED, FakeCloudFormation
 
 ACCOUNT, REGION = "123456789012", "us-east-1"
 STATE_BUCKET = f"cdkd-state-{ACCOUNT}"

@@ -14,7 +14,7 @@ from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StateOri
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.secrets import Redactor
-from tests.support.report_builders import (
+from tests.support.reports.builders import (
     ScannedResource,
     as_ignored,
     as_undeclared,

@@ -18,7 +18,7 @@ from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import build_fleet_report, build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
-from tests.support.report_fixtures import FINISHED
+from tests.support.reports.fixtures import FINISHED
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 FLAGS = (

@@ -12,13 +12,13 @@ from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
-from tests.unit.reports.formats.conftest import make_finding, make_view
-from tests.unit.reports.html_assertions import (
+from tests.support.reports.html_assertions import (
     ParsedPage,
     assert_accessible,
     assert_self_contained,
     assert_strict_csp,
 )
+from tests.unit.reports.formats.conftest import make_finding, make_view
 
 
 def render(*scans: ScanReport) -> str:

@@ -1,0 +1,190 @@
+"""`driftwarden status` over the results of real scans."""
+
+from __future__ import annotations
+
+import csv
+import json
+import re
+from datetime import UTC, datetime
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.fleet.collect import StoredResults
+from driftwarden.fleet.report import build_fleet_report
+from driftwarden.reports.storage.s3 import ReportBucket
+from tests.integration.findings.test_upgrades import add_other_stack
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack
+from tests.support.stored_objects import load_objects
+
+
+def run_status(*arguments: str) -> str:
+    result = invoke_cli_without_capsys("status", *arguments)
+    assert result.status == 0, result.err
+    return result.out
+
+
+def list_rows(*arguments: str, column: str = "status") -> list[str]:
+    lines = run_status("--format", "csv", *arguments).removeprefix("\ufeff").splitlines()
+    return [row[column] for row in csv.DictReader(lines)]
+
+
+def store_summary(stack: WatchedStack) -> None:
+    results, now = StoredResults(ReportBucket(get_default_clients(), "reports")), datetime.now(UTC)
+    report = build_fleet_report(results.collect_rows(results.modified, (), now), now=now)
+    stack.objects["fleets/all/latest.json"] = report.to_json_bytes()
+
+
+def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.scan(owner="team-shop")
+    stack.wait(30)
+    critical, medium = list_rows(column="id")
+    lines = run_status().splitlines()
+    assert lines[:3] == [
+        "stack Shop  account 123456789012  region us-east-1",
+        "",
+        "critical  port 22 is open to the internet",
+    ]
+    assert lines[5:8] == [
+        "medium    VisibilityTimeout changed from 30 to 90",
+        "          Queue:VisibilityTimeout",
+        f"          {medium}  seen for 1d",
+    ]
+    assert list_rows("--severity", "high", column="id") == list_rows(critical, column="id") == [critical]
+    assert [len(list_rows(*o)) for o in (("--owner", "team-*"), ("--owner", "other"), ("Sh*",))] == [2, 0, 2]
+    assert invoke_cli_without_capsys("status", "Shpo").status == 1
+
+
+@pytest.mark.parametrize("columns", [60, 80, 120])
+@pytest.mark.parametrize("command", ["status --all --verbose", "history"])
+def test_output_fits_the_terminal_and_keeps_ids_whole(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, command: str, columns: int
+) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.accept("Ssh", "--reason", "the vendor needs access " * 8)
+    stack.scan()
+    ids = list_rows("--all", column="id")
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("COLUMNS", str(columns))
+    text = re.sub(r"\x1b\[[0-9;]*m", "", invoke_cli_without_capsys(*command.split()).out)
+    assert max(map(len, text.splitlines())) <= columns
+    assert [finding_id in text for finding_id in ids] == [True, True]
+    assert (text.count("region us-east-1"), text.count("vendor")) == (1, 8)
+
+
+def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.accept("Ssh", "--reason", "vendor; =1+1")
+    stack.scan()
+    assert "1 suppressed finding(s)" in run_status()
+    assert "1 suppressed finding(s)" in invoke_cli_without_capsys("status", "--format", "csv").err
+    assert (list_rows(), list_rows("--all")) == ([], ["accepted"])
+    assert "vendor;' =1+1" in list_rows("--all", column="detail")[0]
+    assert "vendor; =1+1" in run_status("--format", "html")
+
+
+def test_stack_page_offers_the_revert_through_the_gate(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack.live["Queue"] = 90
+    for has_gate in (False, True):
+        monkeypatch.setenv("HAS_GATE", json.dumps(has_gate))
+        stack.scan()
+        command = f"driftwarden revert request {list_rows(column='id')[0]}"
+        pages = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")]
+        assert (command in re.sub("</?span>", "", pages[-1])) == has_gate
+
+
+def test_every_format_says_what_happened(stack: WatchedStack) -> None:
+    stack.live |= {"Queue": 90, "Ssh": 1}
+    stack.scan()
+    for name in ("text", "csv", "json", "html"):
+        assert "port 22 is open to the internet" in run_status("--format", name)
+    assert (list_rows(column="expected"), list_rows(column="live")[1]) == (["", "30"], "90")
+
+
+def test_stack_page_marks_an_open_port_as_a_warning(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    page = [body.decode() for key, body in stack.objects.items() if key.startswith("pages/")][-1]
+    assert "port 22 is open to the internet" in page
+    assert ('<span class="live">+ ' in page, 'class="good"' in page) == (True, False)
+
+
+def test_finding_of_a_partial_scan_links_to_the_page_that_shows_it(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 90
+    stack.scan(only="Queue")
+    ((finding,),) = (row["findings"] for row in json.loads(run_status("--json"))["stacks"])
+    assert finding["id"] in stack.objects[finding["reportKey"]].decode()
+    assert finding["reportKey"].replace("/", "%2F") in run_status("--format", "html")
+
+
+def test_summary_saves_the_reads_until_a_partial_scan_changes_the_stack(stack: WatchedStack) -> None:
+    def count_reads() -> tuple[list[str], int, int]:
+        stack.reads.clear()
+        return list_rows(), stack.reads.count(HISTORY), stack.reads.count(LATEST)
+
+    assert count_reads() == ([], 1, 0)
+    store_summary(stack)
+    assert count_reads() == ([], 0, 0)
+    stack.live["Queue"] = 90
+    stack.scan(only="Queue")
+    assert count_reads() == (["open"], 1, 0)
+
+
+@pytest.mark.parametrize("cause", ["overdue", "failed", "denied"])
+def test_stack_without_a_current_result_is_never_clean(stack: WatchedStack, cause: str) -> None:
+    assert list_rows() == []
+    if cause == "overdue":
+        stack.wait(49)
+        store_summary(stack)
+    elif cause == "failed":
+        stack.deny_state()
+        stack.scan()
+    else:
+        stack.denied |= {HISTORY, LATEST}
+    assert list_rows("--severity", "critical") == ["not scanned"]
+    assert json.loads(run_status("--json"))["totals"]["byLevel"]["good"] == 0
+
+
+def test_report_is_used_if_its_scan_could_not_save_the_history(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def age_history(operation: str, request: dict[str, Any]) -> Any:
+        response = call(operation, request)
+        for entry in response.get("Contents", ()):
+            entry["LastModified"] = entry["LastModified"].replace(year=2020 + (entry["Key"] != HISTORY))
+        return response
+
+    stack.wait(1)
+    stack.live["Queue"] = 90
+    stack.scan(fault="PutObject findings/")
+    call = stack.call
+    monkeypatch.setattr(stack, "call", age_history)
+    assert list_rows() == ["open"]
+
+
+def test_counts_unwatched_stacks_and_says_where_it_could_not_look(stack: WatchedStack) -> None:
+    add_other_stack(stack, "Billing")
+    assert "1 unwatched stack(s) in account 123456789012 (us-east-1)" in run_status()
+    stack.api.errors |= dict.fromkeys(("DescribeStacks", "ListStacks"), "AccessDenied")
+    assert "unwatched stack(s) in part of account" in run_status()
+    assert list_rows("--verbose") == ["not compared", "not readable", "not watched"]
+
+
+def test_reads_the_bucket_of_the_oldest_supported_release(stack: WatchedStack) -> None:
+    stack.objects = load_objects("0.4.0", "cdkd")
+    statuses = list_rows("--all")
+    assert (statuses.count("open"), statuses.count("accepted")) == (3, 2)
+
+
+def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    stack.destroy()
+    stack.scan()
+    assert "1 stack(s) were destroyed" in run_status()
+    assert (list_rows(), list_rows("--verbose")) == ([], ["destroyed"])

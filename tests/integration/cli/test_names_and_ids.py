@@ -1,0 +1,112 @@
+"""Every command resolves the name of a stack, and the id of a finding, in the same way."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import StackId
+from driftwarden.fleet.deployment import StackScanTarget
+from driftwarden.gate.client import ApprovalClient
+from tests.support.cli.runner import CliResult
+from tests.support.cloudformation.account import CUSTOM, REGION, SHOP, Account
+
+STACK = StackId.from_ref(SHOP, "123456789012")
+ID = compute_finding_id(STACK, "Jobs", "VisibilityTimeout")
+OTHER_ID = compute_finding_id(STACK, "Jobs", "Tags.added")
+READING = ("explain {}", "status {}", "history {}", "scan {}")
+"""The commands that take a stack or the start of an id."""
+CHANGING = ("drift {}", "drift {} --revert --yes", "drift {} --accept --yes", "keep {} --template shop.json")
+"""The commands that take a stack or a complete id."""
+ID_ONLY = ("accept {} --reason fix --yes", "ignore {} --reason fix --yes", "drift --only {} --revert --yes")
+STACK_ONLY = ("explain {} Jobs", "permissions {}", "init {}")
+REQUEST = "revert request {} --reason undo"
+"""The gate looks up its names and complete ids. See tests/integration/gate/."""
+
+Run = Callable[[str, str], CliResult]
+
+
+@pytest.fixture
+def run(
+    account: Account, run_scanner: Callable[[], list[Any]], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> Run:
+    """Watch the stack Shop, which has two findings. The function runs a command with one argument."""
+    monkeypatch.chdir(tmp_path)
+    Path("shop.json").write_text(json.dumps(account.deploy_queue().template, indent=2))
+    target = StackScanTarget(
+        name="Shop",
+        arn="scanner",
+        interval_minutes=60,
+        account=STACK.account,
+        region=REGION,
+        source=STACK.source,
+        state_bucket="",
+        state_prefix="",
+    )
+    outputs = {
+        "DriftwardenDeployment": "Driftwarden",
+        "ControlBucket": "control",
+        "ReportsBucket": "reports",
+        "StackScanTarget": target.model_dump_json(),
+    }
+    account.cfn.deploy("Driftwarden", {"Lookup": CUSTOM}, outputs=outputs)
+    account.set_timeout(90)
+    account.sqs.tag_queue(QueueUrl=account.url, Tags={"added": "manually"})
+    run_scanner()
+    monkeypatch.setattr(ApprovalClient, "from_deployment", Mock())
+    monkeypatch.setattr(
+        "driftwarden.cli.commands.scan_now.invoke_scanner", lambda _, s: s.event | {"skipped": "busy"}
+    )
+    return lambda command, argument: account.run(*command.format(argument).split())
+
+
+@pytest.mark.parametrize(
+    ("commands", "argument", "messages"),
+    [
+        (READING + CHANGING + STACK_ONLY, "Shpo", ("No stack matches Shpo.", "Did you mean: Shop?")),
+        (READING + CHANGING + STACK_ONLY, "shop*", ("No stack matches shop*.", "Did you mean: Shop?")),
+        (READING + CHANGING + STACK_ONLY, "123456789012/Shpo", ("No stack matches", "Did you mean: Shop?")),
+        (READING + CHANGING + STACK_ONLY, "Prod/Cart", ("No stack", "Prod/Cart")),
+        (READING + CHANGING + STACK_ONLY, ID[:12], ("No stack matches", "copy the complete id")),
+        (READING + CHANGING + ID_ONLY, f"{ID[:-1]}{'01'[ID[-1] == '0']}", ("No finding has", f"mean: {ID}?")),
+        (READING + CHANGING + ID_ONLY, f"{'a' * 12}{ID[12:]}", ("No finding has the id",)),
+        (READING, ID[:13], ("is cut off", ID, OTHER_ID)),
+        ((*CHANGING, *ID_ONLY, REQUEST), ID[:17], ("is cut off", "Copy the complete id")),
+    ],
+    ids=["name", "pattern", "account", "path", "half an id", "id", "id of no stack", "ambiguous", "cut off"],
+)
+def test_every_command_fails_for_an_unknown_argument(
+    run: Run, account: Account, commands: tuple[str, ...], argument: str, messages: tuple[str, ...]
+) -> None:
+    for command in commands:
+        result = run(command, argument)
+        assert (result.status, result.out) == (1, ""), command
+        assert all(message in result.err for message in messages), (command, result.err)
+    assert (account.get_timeout(), account.read_bucket("control")) == (90, "")
+
+
+def test_start_of_an_id_selects_its_finding(run: Run) -> None:
+    for command in ("status {}", "history {}"):
+        text = run(command, ID[:17]).out
+        assert (ID in text, OTHER_ID in text) == (True, False), command
+    assert run("explain {}", ID[:17]).out == run("explain {}", ID).out != ""
+    assert run("scan {}", ID[:17]).out == "Shop: Skipped: busy.\n"
+
+
+def test_account_can_precede_a_name(run: Run) -> None:
+    for command in (*READING, "drift {}", "explain {} Jobs"):
+        assert "Shop" in run(command, "123456789012/Shop").out, command
+        assert run(command, "999999999999/Shop").status == 1, command
+
+
+def test_id_in_place_of_a_stack_selects_only_its_finding(run: Run, account: Account) -> None:
+    kept = run("keep {} --template shop.json --json", ID).reports["findings"]
+    assert [finding["id"] for finding in kept] == [ID]
+    assert run("drift {} --accept --yes", ID).status == 0
+    assert account.find_drift() == ["Jobs:Tags.added"]

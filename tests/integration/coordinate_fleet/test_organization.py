@@ -1,0 +1,258 @@
+"""Fleets whose accounts come from AWS Organizations."""
+
+from __future__ import annotations
+
+import json
+import os
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import boto3
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from coordinate_fleet import listings
+from driftwarden.aws.clients import Clients
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.fleet import inventory
+from driftwarden.reports.storage.keys import ORGANIZATION_KEY
+from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets.redact import Redactor
+from tests.integration.coordinate_fleet.test_coordinate_fleet import (
+    ACCOUNTS,
+    OWN_READER_ARN,
+    SECRET,
+    FleetHarness,
+    list_messages,
+)
+
+ORGANIZATION, SHOPS, NESTED, OTHER = (
+    "o-a1b2c3d4e5",
+    "ou-ab12-shops111",
+    "ou-ab12-nested11",
+    "ou-ab12-other111",
+)
+FIRST, SECOND = ACCOUNTS
+MANAGEMENT = "999999999999"
+ORGANIZATION_ROLE = f"arn:aws:iam::{MANAGEMENT}:role/driftwarden-organization-reader"
+
+
+class Organization:
+    """Responds to Organizations requests, and denies the roles of some accounts.
+
+    Attributes:
+        accounts: The unit and state of each account.
+        moving: Accounts that the next listing misses.
+        is_delegated: Whether the hub can list accounts without the management account's role.
+    """
+
+    def __init__(self, fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.fleet = fleet
+        self.accounts = {FIRST: (SHOPS, "ACTIVE"), SECOND: (NESTED, "ACTIVE")}
+        self.moving: set[str] = set()
+        self.denied: set[str] = set()
+        self.error = ""
+        self.is_delegated = False
+        send, management_keys = BaseClient._make_api_call, set()
+
+        def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
+            if operation == "AssumeRole" and request["RoleArn"].split(":")[4] in self.denied:
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": SECRET}}, operation)
+            if operation == "DescribeOrganization":
+                return {"Organization": {"Id": ORGANIZATION, "MasterAccountId": MANAGEMENT}}
+            if operation == "AssumeRole" and request["RoleArn"] == ORGANIZATION_ROLE:
+                assert request["RoleSessionName"] == "driftwarden-discover-shops"
+                response = send(client, operation, request)
+                management_keys.add(response["Credentials"]["AccessKeyId"])
+                return response
+            if client.meta.service_model.service_name == "organizations":
+                if not self.is_delegated and client._get_credentials().access_key not in management_keys:
+                    raise ClientError({"Error": {"Code": "AccessDeniedException"}}, operation)
+                return self._respond(operation, request.get("ParentId"))
+            return send(client, operation, request)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+    def _respond(self, operation: str, parent: str | None) -> dict[str, Any]:
+        if self.error:
+            raise ClientError({"Error": {"Code": self.error, "Message": SECRET}}, operation)
+        if operation == "ListOrganizationalUnitsForParent":
+            return {"OrganizationalUnits": [{"Id": NESTED}] if parent == SHOPS else []}
+        found = {key: state for key, (unit, state) in self.accounts.items() if parent in (None, unit)}
+        missed, self.moving = self.moving, self.moving - found.keys()
+        return {
+            "Accounts": [{"Id": key, "State": state} for key, state in found.items() if key not in missed]
+        }
+
+    def discover(self) -> list[str]:
+        """Run the steps up to the discovery as the state machine does, and return each scan's account."""
+        fleet = self.fleet
+        fleet.event_overrides = {
+            "watchedParents": fleet.table.get("units", [ORGANIZATION]),
+            "watchedAccounts": [],
+        }
+        fleet.event_overrides |= fleet.run_step("accounts")
+        for shard in fleet.event_overrides["shards"]:
+            fleet.event_overrides["shard"] = shard
+            fleet.run_step("list")
+        self._discovery = fleet.run_step("discover")
+        regions = map(json.loads, fleet.harness.body(self._discovery["regions"]).splitlines())
+        scans = (line for region in regions for line in fleet.harness.body(region["key"]).splitlines())
+        return sorted(json.loads(scan)["account"] for scan in scans)
+
+    def run(self) -> tuple[list[str], list[dict[str, Any]]]:
+        """Run all steps, and return each scan's account and the alerts."""
+        accounts = self.discover()
+        self.fleet.finish_run(self._discovery)
+        return accounts, self.fleet.receive_alerts()
+
+
+@pytest.fixture
+def organization(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Organization:
+    """Two accounts with one stack each. The second is in a nested unit."""
+    monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
+    monkeypatch.setattr(listings, "_ACCOUNTS_PER_SHARD", 1)
+    fleet = FleetHarness(harness)
+    fleet.table = {"name": "shops", "source": "cdkd", "organization_id": ORGANIZATION, "units": [SHOPS]}
+    for account in ACCOUNTS:
+        fleet.deploy(account, "Shop")
+    return Organization(fleet, monkeypatch)
+
+
+def test_an_account_is_scanned_while_it_is_active_and_below_the_unit(organization: Organization) -> None:
+    organization.accounts[SECOND] = (OTHER, "ACTIVE")
+    assert organization.run() == ([FIRST], [])
+    report = organization.fleet.harness.report("fleets/shops/latest.json")
+    assert [item["account"] for item in report["unwatched"]] == [SECOND]
+    organization.accounts[SECOND] = (NESTED, "ACTIVE")
+    assert organization.run() == ([FIRST, SECOND], [])
+    organization.accounts[FIRST] = (SHOPS, "SUSPENDED")
+    accounts, (alert,) = organization.run()
+    (message,) = list_messages(alert)
+    assert accounts == [SECOND]
+    assert message.startswith(f"Shop in us-east-1 of account {FIRST} is no longer watched")
+
+
+def test_an_empty_organization_does_not_scan_the_hub(organization: Organization) -> None:
+    del organization.fleet.table["units"]
+    organization.accounts.clear()
+    boto3.client("cloudformation").create_stack(
+        StackName="Hub", TemplateBody=json.dumps({"Resources": {"Queue": {"Type": "AWS::SQS::Queue"}}})
+    )
+    organization.fleet.table |= {"source": "cloudformation", "regions": ["us-east-1"]}
+    assert organization.run() == ([], [])
+
+
+def test_a_failed_or_incomplete_listing_removes_no_account(organization: Organization) -> None:
+    organization.run()
+    organization.moving = {SECOND}
+    assert organization.run() == ([FIRST, SECOND], [])
+    organization.error = "TooManyRequestsException"
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["kind"], alert["updateCount"]) == ([FIRST, SECOND], "fleet", 1)
+    assert organization.run() == ([FIRST, SECOND], [])
+
+
+def test_a_missing_management_template_alerts_once_with_the_fix(organization: Organization) -> None:
+    organization.denied = {MANAGEMENT}
+    accounts, (alert,) = organization.run()
+    assert (accounts, organization.run()) == ([], ([], []))
+    assert "driftwarden-organization is deployed in the management account" in list_messages(alert)[0]
+
+
+def test_an_upgrade_loses_no_stack_while_the_stack_sets_are_replaced(
+    organization: Organization, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(inventory, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    organization.is_delegated, organization.denied = True, {MANAGEMENT}
+    assert organization.run() == ([FIRST, SECOND], [])
+    organization.denied = {MANAGEMENT, FIRST, SECOND}
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["kind"], alert["severity"], alert["updateCount"]) == ([], "fleet", "high", 2)
+    assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["members"]) == 2
+    organization.is_delegated, organization.denied = False, set()
+    accounts, (alert,) = organization.run()
+    assert (accounts, alert["change"], alert["updateCount"]) == ([FIRST, SECOND], "resolved", 2)
+
+
+def test_a_new_account_alerts_once_after_the_stack_set_had_time(
+    organization: Organization, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    del organization.fleet.table["source"]
+    organization.fleet.table["regions"] = ["us-east-1"]
+    organization.denied = {SECOND}
+    assert organization.run() == ([FIRST], [])
+    assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["gaps"]) == 1
+    monkeypatch.setattr(inventory, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    _, (alert,) = organization.run()
+    (message,) = list_messages(alert)
+    assert SECOND in message
+    assert organization.run() == ([FIRST], [])
+
+
+def test_stacks_of_an_unreadable_account_do_not_keep_the_alarm_on(organization: Organization) -> None:
+    organization.discover()
+    organization.denied = set(ACCOUNTS)
+    organization.discover()
+    assert organization.fleet.run_step("summarize")["totals"]["notScanned"] == 2
+    (metrics,) = organization.fleet.harness.metrics()
+    assert (metrics["StacksNotScanned"], metrics["PlacesNotRead"]) == ([0], [2])
+
+
+def test_stored_errors_are_redacted(organization: Organization, monkeypatch: pytest.MonkeyPatch) -> None:
+    organization.discover()
+    monkeypatch.setattr(Redactor, "sanitize_text", lambda _, text: text.replace(SECRET, "***"))
+    organization.denied, organization.error = {SECOND}, "AccessDeniedException"
+    organization.discover()
+    for key in (
+        "runs/shops/run-0/accounts.json",
+        "runs/shops/run-0/listings/1.json",
+        "fleets/shops/inventory.json",
+    ):
+        assert "***" in organization.fleet.harness.body(key)
+        assert SECRET not in organization.fleet.harness.body(key)
+
+
+def test_data_for_an_unscanned_member_is_high_until_the_account_leaves(
+    organization: Organization, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def rate() -> str:
+        fleet = organization.fleet
+        (regions,) = fleet.harness.body(fleet.run_step("discover")["regions"]).splitlines()
+        event = fleet.harness.body(json.loads(regions)["key"])
+        assert SECOND not in str(event)
+        (finding,) = fleet.harness.report(fleet.harness.invoke(json.loads(event))["report"])["findings"]
+        return str(finding["severity"]["level"])
+
+    def call(client: Any, operation: str, request: dict[str, Any]) -> Any:
+        response = send(client, operation, request)
+        if operation == "GetQueueAttributes":  # moto allows no dead-letter queue in another account.
+            target = f"arn:aws:sqs:us-east-1:{SECOND}:archive"
+            response["Attributes"]["RedrivePolicy"] = json.dumps({"deadLetterTargetArn": target})
+        return response
+
+    send = BaseClient._make_api_call
+    monkeypatch.setattr(BaseClient, "_make_api_call", call)
+    levels = []
+    for state in ("ACTIVE", "CLOSED"):
+        organization.accounts[SECOND] = (OTHER, state)
+        organization.discover()
+        levels.append(rate())
+    assert levels == ["high", "critical"]
+
+
+@pytest.mark.parametrize(
+    ("account", "age", "expected"), [(FIRST, 7, {FIRST}), (FIRST, 9, set()), (SECOND, 0, set())]
+)
+@pytest.mark.usefixtures("harness")
+def test_members_are_known_only_from_a_recent_list_that_has_the_account(
+    account: str, age: int, expected: set[str]
+) -> None:
+    bucket = ReportBucket(Clients(), os.environ["REPORTS_BUCKET"])
+    listed_at = format_timestamp(datetime.now(UTC) - timedelta(days=age))
+    bucket.put(ORGANIZATION_KEY, OrganizationAccounts(listed_at=listed_at, accounts=[FIRST]).to_json_bytes())
+    assert load_members(bucket, account) == expected
+    bucket.put(ORGANIZATION_KEY, b"{")
+    assert load_members(bucket, account) == set()

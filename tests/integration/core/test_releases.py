@@ -1,0 +1,182 @@
+"""This release reads the objects of all since 0.4.0. See also `test_upgrades.py` in `alerts` and `gate`."""
+
+from __future__ import annotations
+
+import json
+import re
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import UnsupportedVersion
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.facts import AccountRecord
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.rules import RuleRecord
+from driftwarden.findings.scan_lease import _StoredLease
+from driftwarden.fleet.alert_state import AlertState
+from driftwarden.fleet.inventory import StackInventory
+from driftwarden.fleet.report import FleetReport
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import ORGANIZATION_KEY
+from driftwarden.reports.storage.organization import OrganizationAccounts
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
+from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.state.acceptances import AcceptanceDocument
+from driftwarden.state.bucket import StateBucket
+from driftwarden.state.ownership.storage import _Header
+from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
+from driftwarden.version import __version__
+from scripts.generate.json_schemas import DOCUMENT_MODELS
+from tests.integration.coordinate_fleet.test_coordinate_fleet import ACCOUNTS, FleetHarness, fleet
+from tests.integration.coordinate_fleet.test_organization import FIRST, SECOND, Organization, organization
+from tests.integration.scan_stack.test_account_access import MemberAccount, account
+from tests.support.stored_objects import (
+    DIRECTORY,
+    RELEASES,
+    UNKNOWN_FIELD,
+    add_unknown_fields,
+    load_objects,
+    read_bucket,
+    record_objects,
+)
+from tests.unit.test_architecture import SOURCES
+
+__all__ = ["account", "fleet", "organization"]
+
+INVENTORY, FLEET_REPORT = "fleets/shops/inventory.json", "fleets/shops/latest.json"
+ALERT_STATE = "fleets/shops/alerts.json"
+MODELS: dict[str, type[VersionedModel]] = {
+    **{f"{name}s/": model for name, model in DOCUMENT_MODELS.items()},
+    **dict.fromkeys(("acceptances/", "cdkd/_driftwarden/acceptances/"), AcceptanceDocument),
+    **dict.fromkeys(("latest/", "reports/"), ScanReport),
+    "accounts/": AccountRecord,
+    "events/": FindingEvent,
+    "findings/": FindingHistory,
+    "names/": ResourceIndex,
+    "ownership/": _Header,
+    "rules/": RuleRecord,
+    "running/": _StoredLease,
+    "snapshots/": StackSnapshot,
+    "unconfirmed/": UnconfirmedDocument,
+    INVENTORY: StackInventory,
+    FLEET_REPORT: FleetReport,
+    ALERT_STATE: AlertState,
+    ORGANIZATION_KEY: OrganizationAccounts,
+}
+"""By key prefix."""
+
+
+def test_every_stored_object_is_listed() -> None:
+    declared = re.findall(
+        r"^class (\w+)\((?:VersionedModel|FactRecord)\)", "\n".join(SOURCES.values()), re.MULTILINE
+    )
+    assert set(declared) - {base.__name__ for model in MODELS.values() for base in model.__mro__} == set()
+
+
+@pytest.mark.parametrize(("key", "step"), [(INVENTORY, "discover"), (FLEET_REPORT, "summarize")])
+def test_fleet_keeps_unknown_fields_and_newer_objects(fleet: FleetHarness, key: str, step: str) -> None:
+    def put(body: bytes) -> bytes:
+        fleet.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+        return body
+
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.run_step("discover")
+    fleet.run_step("summarize")
+    record_objects("fleet", {k: v for k, v in read_bucket(fleet.harness).items() if k.startswith("fleets/")})
+    extended = put(add_unknown_fields(MODELS[key].parse(fleet.harness.body(key).encode())).to_json_bytes())
+    fleet.run_step(step)
+    assert fleet.harness.body(key).count(UNKNOWN_FIELD) == extended.decode().count(UNKNOWN_FIELD) > 1
+    newer = put(b'{"schemaVersion": 99}')
+    with pytest.raises(UnsupportedVersion, match=f"{key} was written by a newer version"):
+        fleet.run_step(step)
+    assert fleet.harness.body(key).encode() == newer
+
+
+@pytest.mark.parametrize("release", sorted({*RELEASES, __version__}))
+def test_fleet_run_of_any_release_can_be_redriven(fleet: FleetHarness, release: str) -> None:
+    """A redrive sends the stored scan events to the scanner that is deployed by then."""
+    fleet.deploy(ACCOUNTS[0], "Shop")
+    fleet.event_overrides = {"ownerTag": "team", "connections": {"attribution": False}}
+    fleet.run_step("discover")
+    record_objects(
+        "run", {k: v for k, v in read_bucket(fleet.harness).items() if k.endswith("/stacks.jsonl")}
+    )
+    (events,) = load_objects(release, "run").values()
+    event = json.loads(events)
+    if "deadline" in event:
+        # The recorded deadline has passed, and a late event is left to the next run.
+        event["deadline"] = format_timestamp(datetime.now(UTC) + timedelta(hours=1))
+    fleet.harness.invoke(event)
+    assert fleet.run_step("summarize")["totals"]["byLevel"]["good"] == 1
+
+
+def test_fleet_stores_the_accounts_of_its_organization(organization: Organization) -> None:
+    organization.discover()
+    body = organization.fleet.harness.body(ORGANIZATION_KEY).encode()
+    record_objects("organization", {ORGANIZATION_KEY: body})
+    assert OrganizationAccounts.parse(body).accounts == [FIRST, SECOND]
+
+
+def test_account_record_keeps_unknown_fields(account: MemberAccount) -> None:
+    harness = account.harness
+    account.scan_all()
+    (key,) = (key for key in harness.stored() if key.startswith("accounts/"))
+    record_objects("account", {key: harness.body(key).encode()})
+    harness.s3.put_object(
+        Bucket="reports", Key=key, Body=json.dumps(harness.report(key) | {UNKNOWN_FIELD: 1})
+    )
+    account.role_denied = False
+    assert (len(account.scan_all()), harness.report(key)[UNKNOWN_FIELD]) == (1, 1)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_account_that_any_release_found_inaccessible_is_alerted_once(
+    account: MemberAccount, release: str
+) -> None:
+    for key, body in load_objects(release, "account").items():
+        account.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+    # The recorded alert is old, so its reminder is due.
+    news = [alert["kind"] for alert in account.scan_all() if not alert["repeat"]]
+    # Release 0.4.0 did not record the problem, so it is announced once more.
+    assert news == (["account"] if release == "0.4.0" else [])
+    assert not [key for key in account.harness.stored() if "/replaced/" in key]
+    assert account.scan_all() == []
+
+
+def test_unconfirmed_reverts_keep_unknown_fields(harness: Any) -> None:
+    def save(logical_id: str) -> None:
+        now = format_timestamp(datetime.now(UTC))
+        revert = UnconfirmedRevert(logical_id=logical_id, path=("Tags",), applied_at=now, due_at=now)
+        save_unconfirmed(bucket, key, [revert])
+
+    key = "unconfirmed/123456789012/us-east-1/Shop.json"
+    bucket = StateBucket(get_default_clients(), "reports", owner_confirmed=True)
+    save("Orders")
+    record_objects("revert", read_bucket(harness))
+    extended = add_unknown_fields(UnconfirmedDocument.parse(harness.body(key).encode()))
+    harness.s3.put_object(Bucket="reports", Key=key, Body=extended.to_json_bytes())
+    save("Returns")
+    assert harness.body(key).count(UNKNOWN_FIELD) == 2
+
+
+@pytest.mark.parametrize("release", sorted({*RELEASES, __version__}))
+@pytest.mark.parametrize("prefix", MODELS)
+def test_object_is_read_unless_its_version_is_newer(release: str, prefix: str) -> None:
+    bodies = [
+        body.partition(b"\n")[0] if key.endswith(".jsonl") else body
+        for scenario in (DIRECTORY / release).iterdir()
+        for key, body in load_objects(release, scenario.name).items()
+        if key.startswith(prefix)
+    ]
+    assert bodies or release != __version__, "record this release's objects, as releasing.md describes"
+    for content in map(json.loads, bodies):
+        extended = MODELS[prefix].parse(json.dumps(content | {UNKNOWN_FIELD: 1}).encode())
+        assert json.loads(extended.to_json_bytes())[UNKNOWN_FIELD] == 1
+        with pytest.raises(InvalidObjectError, match="newer version"):
+            MODELS[prefix].parse(json.dumps(content | {"schemaVersion": 99}).encode())

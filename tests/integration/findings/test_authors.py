@@ -1,0 +1,319 @@
+"""A tool's edits are quiet, with or without a rule. Anyone else's edits of the same properties alert."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.authors import MAX_EDITS
+from tests.integration.cli.commands.test_rule_file import run
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_fleet import MemoryFleet
+from tests.support.memory.tool_estate import (
+    MemoryAccount,
+    build_policy,
+    build_role,
+    build_service,
+    build_task_definition,
+)
+from tests.support.scan.cloudtrail_records import (
+    Record,
+    build_function_update,
+    build_record,
+    build_role_session,
+    build_service_update,
+)
+
+AUTOMATION = "This looks like automation"
+RULE = b'[[ignore]]\ntype = "*"\npath = "*"\nby = "Release"\nreason = "pipeline"\n'
+API = StackId(ACCOUNT, "us-east-1", "Api", SourceKind.CLOUDFORMATION)
+NEVER = 10**6
+
+
+class Shop:
+    """A fleet with hourly runs. Each edit is logged at once, or `late` by some minutes."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("CONTROL_BUCKET", "control")
+        monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+        monkeypatch.delenv("CHANGES_QUEUE")
+        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        self.account = MemoryAccount(monkeypatch)
+        self.account.deploy("Web", Service=build_service("web"), Role=build_role("web"))
+        self.account.deploy(
+            "Api", Function=("AWS::Lambda::Function", "api", {"Environment": {"Variables": {"GIT_SHA": "0"}}})
+        )
+        self.fleet = MemoryFleet(self.account, monkeypatch)
+        self.fleet.fields = {"connections": {"attribution": True, "hasGate": True}}
+        self._records: list[tuple[datetime, Record]] = []
+        self._call = self.account.call
+        monkeypatch.setattr(self.account, "call", self._intercept)
+        self.run()
+
+    def run(self, minutes: int = 60) -> str:
+        """Wait, start a scheduled run, and return the text of its alerts."""
+        alerts = self.fleet.run(minutes / 60, is_scheduled=True)
+        self.fleet.wait(3 / 60)
+        return "\n".join(f"{alert['subject']}\n{alert['text']}" for alert in alerts)
+
+    def scan(self, minutes: int = 1) -> str:
+        """Like `run`, but scan every stack, even if event history shows no write."""
+        alerts = self.fleet.run(minutes / 60)
+        self.fleet.wait(3 / 60)
+        return "\n".join(f"{alert['subject']}\n{alert['text']}" for alert in alerts)
+
+    def release(self, revision: int, role: str = "Release", late: int = 0) -> None:
+        self.account.get("Web", "Service")["TaskDefinition"] = build_task_definition("web", revision)
+        self.log(build_service_update("web", taskDefinition=f"web:{revision}"), role, late)
+
+    def scale(self, count: int, role: str = "Scheduler", late: int = 0) -> None:
+        self.account.get("Web", "Service")["DesiredCount"] = count
+        self.log(build_service_update("web", desiredCount=count), role, late)
+
+    def set_variable(self, value: str, role: str = "Release", late: int = 0) -> None:
+        self.account.get("Api", "Function")["Environment"] = {"Variables": {"GIT_SHA": value}}
+        self.log(build_function_update("api"), role, late)
+
+    def log(self, record: Record, role: str, late: int = 0) -> None:
+        now = datetime.now(UTC)
+        record |= {"userIdentity": build_role_session(role, ACCOUNT), "eventTime": format_timestamp(now)}
+        self._records.append((now + timedelta(minutes=late), record))
+
+    def _intercept(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        if operation != "LookupEvents":
+            return self._call(operation, request)
+        start = format_timestamp(request["StartTime"])
+        logged = [record for at, record in self._records if at <= datetime.now(UTC)]
+        return {"Events": [{"CloudTrailEvent": json.dumps(r)} for r in logged if r["eventTime"] >= start]}
+
+
+@pytest.fixture
+def shop(monkeypatch: pytest.MonkeyPatch) -> Shop:
+    return Shop(monkeypatch)
+
+
+def find_command(text: str, verb: str) -> list[str]:
+    return shlex.split(re.findall(rf"driftwarden ({verb} .*)", text)[0])
+
+
+class TestKnownTool:
+    """These hold both for a tool that was announced as automation, and for one that a rule names."""
+
+    @pytest.fixture(autouse=True, params=["announced", "rule"])
+    def _know_tool(self, shop: Shop, request: pytest.FixtureRequest) -> None:
+        if request.param == "rule":
+            shop.account.objects["ignore.toml"] = RULE
+        for number in (2, 3):
+            shop.release(number)
+            shop.set_variable(str(number))
+            shop.run()
+        shop.run()
+
+    @pytest.mark.parametrize("late", [0, 15])
+    def test_its_releases_are_quiet(self, shop: Shop, late: int) -> None:
+        shop.release(4, late=late)
+        shop.set_variable("4", late=late)
+        assert shop.scan() + shop.run() + shop.run(25 * 60) == ""
+
+    @pytest.mark.slow
+    def test_release_before_every_run_is_quiet_and_hides_no_other_writer(self, shop: Shop) -> None:
+        for number in range(MAX_EDITS + 2):
+            shop.set_variable(f"build-{number}")
+            assert shop.run(57) == ""
+        shop.set_variable("backdoor", "Intruder", late=15)
+        assert shop.scan() == ""
+        shop.set_variable("last")
+        assert "role Intruder" in shop.run(50)
+
+    def test_another_role_alerts_at_once(self, shop: Shop) -> None:
+        shop.release(66, "Intruder")
+        text = shop.run()
+        assert "web:66" in text
+        assert "role Intruder" in text
+
+    def test_late_record_of_another_writer_prevents_hiding_a_variable(self, shop: Shop) -> None:
+        shop.set_variable("4")
+        shop.set_variable("backdoor", "Intruder", late=15)
+        assert shop.scan() == ""
+        text = shop.run()
+        assert "backdoor" in text
+        assert "role Intruder or role Release" in text
+
+    def test_value_that_a_release_replaces_during_the_wait_is_announced(self, shop: Shop) -> None:
+        shop.release(66, "Intruder", late=15)
+        assert shop.scan() == ""
+        shop.release(4, late=15)
+        assert "role Intruder" in shop.run()
+
+    def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
+        shop.release(66, late=NEVER)
+        assert shop.scan() == ""
+        assert "unknown, because event history shows no write" in shop.run(50)
+
+    def test_alert_does_not_wait_for_a_daily_run(self, shop: Shop) -> None:
+        shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
+        shop.release(66, late=15)
+        assert "web:66" in shop.scan()
+
+    def test_late_record_of_the_same_value_alerts(self, shop: Shop) -> None:
+        shop.release(4, "Intruder", late=15)
+        shop.release(4)
+        assert shop.scan() == ""
+        assert "role Intruder or role Release" in shop.run()
+
+    def test_secret_that_another_role_replaces_alerts(self, shop: Shop) -> None:
+        variables = shop.account.get("Api", "Function")["Environment"]["Variables"]
+        texts = []
+        for number, role in enumerate(["Release"] * 4 + ["Intruder"]):
+            variables["API_KEY"] = f"Blue7-Harbor-Quartz-9{number}"
+            shop.log(build_function_update("api"), role)
+            texts.append(shop.run())
+        assert texts[-2] == ""
+        assert "role Intruder" in texts[-1]
+        assert "Harbor" not in str([texts, shop.account.objects])
+
+    def test_critical_value_always_alerts(self, shop: Shop) -> None:
+        for number in range(3):
+            policy = build_policy(Sid=f"S{number}", Principal={"AWS": "*"}, Action="sts:AssumeRole")
+            shop.account.get("Web", "Role")["AssumeRolePolicyDocument"] = policy
+            shop.log(build_record("iam", "UpdateAssumeRolePolicy", {"roleName": "web"}), "Release")
+            text = shop.scan(60)
+            assert text.startswith("CRITICAL [drift]")
+            assert "--by" not in text
+
+
+@pytest.mark.parametrize("was_updated", [False, True])
+def test_first_scan_confirms_a_variable_only_in_a_new_stack(shop: Shop, was_updated: bool) -> None:
+    """An update can keep a variable that someone added before it, and so can the tool's next release."""
+    shop.account.objects["ignore.toml"] = RULE
+    function = ("AWS::Lambda::Function", "jobs", {"MemorySize": 128})
+    shop.account.deploy("Jobs", Function=function)
+    if was_updated:
+        shop.log(build_function_update("jobs"), "Intruder")
+        shop.fleet.wait(1)
+        shop.account.deploy("Jobs", Function=function, Role=build_role("jobs"))
+    shop.fleet.wait(1)
+    shop.account.get("Jobs", "Function")["Environment"] = {"Variables": {"PROXY": "on"}}
+    shop.log(build_function_update("jobs"), "Release")
+    assert ("PROXY" in shop.run() + shop.run()) is was_updated
+
+
+@pytest.mark.parametrize("late", [0, 15])
+def test_value_that_an_ignored_release_replaces_is_not_called_ignored(shop: Shop, late: int) -> None:
+    shop.account.objects["ignore.toml"] = RULE
+    shop.release(66, "Intruder")
+    assert "web:66" in shop.run()
+    shop.release(2, late=late)
+    text = shop.scan() + shop.run(30)
+    assert text.startswith("INFO [resolved]")
+    assert "role Release replaced it" in text
+    assert shop.scan(60) == ""
+
+
+def test_reminder_names_the_role_beside_the_session(shop: Shop) -> None:
+    shop.release(66, "Intruder")
+    shop.run()
+    assert "changed by job (Intruder)" in shop.run(25 * 60)
+
+
+class TestWithoutRule:
+    @pytest.fixture(autouse=True)
+    def _announce_scheduler(self, shop: Shop) -> None:
+        texts = []
+        for count in (1, 2, 1):
+            shop.scale(count)
+            texts.append(shop.run())
+        assert all(texts)
+        assert [AUTOMATION in text for text in texts] == [False, False, True]
+
+    def test_further_changes_and_ends_are_in_the_weekly_reminder(self, shop: Shop) -> None:
+        for count in (2, 1, 2):
+            shop.scale(count, late=15)
+            assert shop.scan() + shop.run() == ""
+        assert "Role Scheduler changed Service:DesiredCount in Web 3 times" in shop.run(7 * 24 * 60)
+
+    def test_edit_that_returns_after_someone_else_undid_it_alerts(self, shop: Shop) -> None:
+        shop.scale(2, "Operator")
+        assert "[resolved]" in shop.run()
+        shop.scale(1)
+        text = shop.run()
+        assert "[drift]" in text
+        assert AUTOMATION not in text
+        shop.scale(2)
+        assert shop.run() == ""
+
+    def test_higher_severity_alerts(self, shop: Shop) -> None:
+        shop.scale(0)
+        assert shop.run().startswith("HIGH [drift]")
+
+
+class TestIgnoreCommand:
+    @pytest.fixture
+    def command(self, shop: Shop) -> list[str]:
+        shop.set_variable("2")
+        shop.run()
+        shop.release(2)
+        command = find_command(shop.run(), "ignore")
+        assert command[2:4] == ["--by", "Release"]
+        return command
+
+    def test_one_command_covers_all_paths_of_the_role(self, shop: Shop, command: list[str]) -> None:
+        shop.scale(1)
+        shop.run()
+        result = run(*command, "--yes")
+        assert result.out.count("role Release (confirmed)") == 2
+        rules = shop.account.objects["ignore.toml"].decode()
+        assert re.findall("path = '(.*)'", rules) == ["TaskDefinition", "Environment.Variables.GIT_SHA"]
+        assert "already has" in run(*command, "--yes").out
+
+    def test_pasted_command_does_not_trust_a_later_writer(self, shop: Shop, command: list[str]) -> None:
+        shop.release(66, "Intruder")
+        shop.run()
+        assert "role Intruder" in run(*command, "--yes").err
+        shop.scan()
+        assert command[1] in run("status").out
+        assert run("drift", "Web", "--source", "cloudformation").status == 1
+
+    def test_status_and_drift_agree_with_the_scanner(self, shop: Shop, command: list[str]) -> None:
+        run(*command, "--yes")
+        shop.scan()
+        assert command[1] not in run("status").out
+        shop.release(3)
+        assert run("drift", "Web", "Api", "--source", "cloudformation").status == 0
+
+    def test_only_a_revert_by_id_changes_the_path(self, shop: Shop, command: list[str]) -> None:
+        run(*command, "--yes")
+        revert = ("drift", "Api", "--source", "cloudformation", "--revert", "--dry-run")
+        assert "1 resource" not in run(*revert).out.partition("plan")[2]
+        finding_id = compute_finding_id(API, "Function", "Environment.Variables.GIT_SHA")
+        by_id = run(*revert, "--only", finding_id).out
+        assert "1 resource" in by_id.partition("plan")[2]
+        assert "KEPT" not in by_id
+        shop.set_variable("3")
+        assert "KEPT" in run(*revert).out
+
+    def test_withdrawn_rule_opens_the_finding_again(self, shop: Shop, command: list[str]) -> None:
+        run(*command, "--yes")
+        shop.scan()
+        run("ignore", command[1], "--withdraw", "--yes")
+        assert "web:2" in shop.run()
+
+    def test_preview_of_accept_names_the_author(self, command: list[str]) -> None:
+        assert (
+            "Author: role Release (confirmed)" in run("accept", command[1], "--reason", "fine", "--yes").out
+        )
+
+    @pytest.mark.parametrize(
+        "role", ["Release*", "AWSReservedSSO_Ops_1a", f"arn:aws:iam::{ACCOUNT}:user/ann"]
+    )
+    def test_anything_but_a_tools_role_is_refused(self, shop: Shop, command: list[str], role: str) -> None:
+        assert "--by: " in run("ignore", command[1], "--by", role, "--yes").err
+        assert "ignore.toml" not in shop.account.objects

@@ -1,0 +1,200 @@
+"""Stacks that tools manage: routine changes are quiet, others alert, and no output offers a revert."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.formats.asff import _format_recommendation
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.cloudformation.fake import NESTED
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import (
+    BEANSTALK,
+    CLUSTER,
+    REGION,
+    MemoryAccount,
+    ToolEstate,
+    build_queue,
+    build_service,
+    build_task_definition,
+    get_service_arn,
+    get_service_stack,
+)
+
+TILL = get_service_stack("till")
+NODES, GROUP = "eksctl-shop-nodegroup-web", "eksctl-shop-nodegroup-batch"
+SOURCE = ("--source", "cloudformation")
+
+
+@pytest.fixture
+def estate(monkeypatch: pytest.MonkeyPatch) -> ToolEstate:
+    return ToolEstate(monkeypatch)
+
+
+def load_report(account: MemoryAccount, stack: str) -> ScanReport:
+    return ScanReport.parse(account.objects[f"latest/{ACCOUNT}/{REGION}/cfn.{stack}.json"])
+
+
+def release(account: MemoryAccount, family: str, revision: int) -> list[dict[str, Any]]:
+    account.resources[get_service_arn("till")]["TaskDefinition"] = build_task_definition(family, revision)
+    return account.scan(TILL)
+
+
+def read_objects(account: MemoryAccount, part: str) -> str:
+    return "".join(body.decode() for key, body in account.objects.items() if part in key)
+
+
+@pytest.mark.parametrize(
+    ("name", "tool"),
+    [
+        ("StackSet-AWSControlTowerBP-BASELINE-ROLES-1a2b", "AWS Control Tower"),
+        ("StackSet-Datadog-1a2b", "CloudFormation StackSets"),
+        ("amplify-shop-dev-1a2b3~auth", "AWS Amplify"),
+        ("Shop~eksctl-shop", None),
+        ("my-eksctl-shop", None),
+        ("shop-prod", None),
+    ],
+)
+def test_root_name_selects_the_tool_of_a_cloudformation_stack(name: str, tool: str | None) -> None:
+    found = find_managing_tool(StackRef(name, REGION, SourceKind.CLOUDFORMATION))
+    assert (found and found.name) == tool
+    assert find_managing_tool(StackRef(name, REGION)) is None
+
+
+def test_routine_operations_are_listed_but_are_not_drift(estate: ToolEstate) -> None:
+    estate.run_fleet()
+    before = estate.response["totals"]["byLevel"]
+    assert sum(before.values()) == 40
+    estate.run_routine_operations(10)
+    assert (estate.run_fleet(), estate.response["totals"]["byLevel"]) == ([], before)
+    for stack in (TILL, CLUSTER, NODES, GROUP, BEANSTALK):
+        report = load_report(estate, stack)
+        assert report.exit_status == 0
+        assert {bool(f.suppression and f.suppression.managed_by) for f in report.findings} == {True}
+    rows = invoke_cli_without_capsys("status", TILL, "--all", "--json").reports["stacks"]
+    assert [row.get("findings") or row.get("suppressed") for row in rows] == [None]
+    text = invoke_cli_without_capsys("drift", TILL, *SOURCE)
+    assert (text.status, "routine change in a stack managed by the ECS console" in text.out) == (0, True)
+    assert "nothing to revert" in invoke_cli_without_capsys("drift", TILL, *SOURCE, "--revert", "-y").out
+
+
+@pytest.mark.parametrize(
+    ("stack", "logical_id", "edit"),
+    [
+        (TILL, "Service", {"TaskDefinition": build_task_definition("till-2", 2)}),
+        (TILL, "Service", {"TaskDefinition": build_task_definition("till", 2).replace(ACCOUNT, "4" * 12)}),
+        (TILL, "Service", {"DesiredCount": 0}),
+        (CLUSTER, "ControlPlane", {"Version": "1.29"}),
+        (CLUSTER, "ControlPlane", {"ResourcesVpcConfig": {"EndpointPublicAccess": True}}),
+        (CLUSTER, "ControlPlane", {"Tags": [{"Key": "team", "Value": "other"}]}),
+        (BEANSTALK, "Instances", {"MaxSize": 100}),
+    ],
+)
+def test_other_changes_are_drift(estate: ToolEstate, stack: str, logical_id: str, edit: Any) -> None:
+    estate.run_routine_operations(1)
+    assert estate.scan(stack) == []
+    estate.get(stack, logical_id).update(edit)
+    (alert,) = estate.scan(stack)
+    assert [item["path"].split(".")[0] for item in alert["findings"]] == list(edit)
+
+
+def test_release_is_drift_in_a_stack_that_no_tool_manages(estate: ToolEstate) -> None:
+    estate.deploy("Till", Service=build_service("till"))
+    estate.run_routine_operations(1)
+    assert [alert["kind"] for alert in estate.scan("Till")] == ["drift"]
+
+
+def test_routine_change_in_a_nested_stack_is_quiet(estate: ToolEstate) -> None:
+    child = estate.deploy(f"{TILL}-Child-1A", Service=build_service("till"))
+    estate.api.deploy(TILL, {"Child": (NESTED, child.arn, {})})
+    assert release(estate, "till", 2) == []
+    assert len(load_report(estate, f"{TILL}~Child").findings) == 1
+
+
+def test_upgrade_that_only_the_snapshot_shows_is_routine(estate: ToolEstate) -> None:
+    nodes = estate.get(NODES, "Nodes")
+    nodes |= {"Version": "1.30", "ReleaseVersion": "1.30.4-20241024"}
+    estate.scan(NODES)
+    nodes |= {"Version": "1.31", "ReleaseVersion": "1.31.2-20241115"}
+    assert estate.scan(NODES) == []
+    assert {finding.source for finding in load_report(estate, NODES).findings} == {"snapshot"}
+
+
+def test_critical_change_is_never_routine(estate: ToolEstate, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    rule = 'logical_id = "Service"\npath = "TaskDefinition"\nlevel = "critical"\nreason = "change freeze"'
+    estate.objects["ignore.toml"] = f"[[severity]]\n{rule}".encode()
+    assert [alert["severity"] for alert in release(estate, "till", 2)] == ["critical"]
+
+
+def test_finding_of_an_earlier_release_ends_without_an_alert(
+    estate: ToolEstate, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as earlier:
+        earlier.setattr("driftwarden.core.managed_stacks.TOOLS", ())
+        assert len(release(estate, "till", 2)) == 1
+    assert (estate.scan(TILL), estate.response["exitStatus"]) == ([], 0)
+    (finding,) = json.loads(read_objects(estate, "findings/"))["findings"]
+    assert finding["state"] == "resolved"
+    assert "a routine change in a stack managed by" in read_objects(estate, "events/")
+    assert release(estate, "till", 3) == []
+
+
+def test_return_to_the_family_ends_the_finding_with_its_reason(estate: ToolEstate) -> None:
+    assert [alert["kind"] for alert in release(estate, "other", 1)] == ["drift"]
+    (alert,) = release(estate, "till", 2)
+    assert alert["kind"] == "resolved"
+    assert "a routine change" in estate.messages[-1]["default"]
+    assert [alert["kind"] for alert in release(estate, "other", 1)] == ["drift"]
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_outputs_name_the_tool_and_offer_no_revert(
+    estate: ToolEstate, monkeypatch: pytest.MonkeyPatch, is_deleted: bool
+) -> None:
+    monkeypatch.setenv("HAS_GATE", "true")
+    stack, queue = "StackSet-Jobs-1a2b", build_queue("jobs")
+    estate.deploy(stack, Queue=queue)
+    estate.resources[queue[1]]["VisibilityTimeout"] = 5
+    if is_deleted:
+        del estate.resources[queue[1]]
+    (alert,) = estate.scan(stack)
+    report = load_report(estate, stack)
+    commands = (
+        ("drift", stack, *SOURCE),
+        ("drift", stack, *SOURCE, "--format", "markdown"),
+        ("explain", report.findings[0].id),
+        ("status",),
+        ("status", "--format", "html"),
+    )
+    for text in (
+        json.dumps(alert),
+        estate.messages[-1]["default"],
+        read_objects(estate, ".html"),
+        _format_recommendation(report, report.findings[0]),
+        *(invoke_cli_without_capsys(*command).out for command in commands),
+    ):
+        assert "managed by CloudFormation StackSets" in text
+        assert not [offer for offer in ("--revert", "revert request", "REVERT_DRIFT") if offer in text]
+
+
+def test_own_stack_is_offered_no_command_that_refuses_it(estate: ToolEstate) -> None:
+    stack, queue = "Monitoring", build_queue("jobs")
+    estate.deploy(stack, Queue=queue)
+    estate.api.deploy(stack, {"Queue": queue}, outputs={"DriftwardenDeployment": "Driftwarden"})
+    estate.resources[queue[1]]["VisibilityTimeout"] = 5
+    (alert,) = estate.scan(stack)
+    for text in (
+        json.dumps(alert),
+        estate.messages[-1]["default"],
+        read_objects(estate, ".html"),
+        invoke_cli_without_capsys("explain", load_report(estate, stack).findings[0].id).out,
+    ):
+        assert "never reverts its own stacks" in text
+        assert not [offer for offer in ("--revert", "revert request", "driftwarden keep") if offer in text]

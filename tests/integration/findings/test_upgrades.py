@@ -1,0 +1,210 @@
+"""Objects that earlier and later releases wrote."""
+
+import json
+import re
+from typing import Any
+
+import pytest
+
+from driftwarden.core.versioned import VersionedModel
+from driftwarden.findings.history import FindingHistory
+from driftwarden.notifications.updates import list_updates
+from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
+from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.state.acceptances import AcceptanceDocument
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.watched_stack import (
+    HISTORY,
+    IGNORE_GROUP,
+    INDEX,
+    LATEST,
+    LEASE,
+    SNAPSHOT,
+    WatchedCloudFormationStack,
+    WatchedStack,
+)
+from tests.support.stored_objects import (
+    RELEASES,
+    UNKNOWN_FIELD,
+    add_unknown_fields,
+    load_objects,
+    record_objects,
+)
+
+SOURCES = [WatchedStack, WatchedCloudFormationStack]
+EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
+ACCEPTED = ("Queue", "Admin")
+
+
+@pytest.fixture(autouse=True)
+def _cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("driftwarden.state.ownership.index._cache", {})
+
+
+def update(stack: WatchedStack, key: str, **fields: Any) -> bytes:
+    stack.objects[key] = json.dumps(json.loads(stack.objects[key]) | fields).encode()
+    return stack.objects[key]
+
+
+@pytest.mark.parametrize("key", [HISTORY, LATEST])
+def test_older_object_is_preserved_and_called_outdated(stack: WatchedStack, key: str) -> None:
+    body = update(stack, key, schemaVersion=2)
+    (alert,) = stack.scan() + stack.scan()
+    (notice,) = alert["notices"]
+    assert (notice["kind"], alert["severity"]) == ("outdatedObject", "low")
+    assert "corrupt" not in json.dumps(alert)
+    assert [name in notice["message"] for name, copy in stack.objects.items() if copy == body] == [True]
+
+
+@pytest.mark.parametrize("key", [HISTORY, LATEST, SNAPSHOT, INDEX])
+def test_newer_object_is_reported_and_never_replaced(stack: WatchedStack, key: str) -> None:
+    body = update(stack, key, schemaVersion=99)
+    stack.live["Ssh"] = 1
+    (alert,) = stack.scan()
+    assert (alert["kind"], stack.objects[key]) == ("drift", body)
+    assert f"{key} was written by a newer version" in json.dumps([alert, stack.response])
+
+
+@pytest.mark.parametrize("prefix", [LEASE, "ownership/"])
+def test_scan_continues_without_a_newer_lease_or_ownership_index(stack: WatchedStack, prefix: str) -> None:
+    add_other_stack(stack, "Billing")
+    stack.live["Ssh"] = 1
+    stack.scan()
+    key = next((key for key in stack.objects if key.startswith(prefix)), LEASE)
+    assert key.startswith(prefix)
+    body = stack.objects[key] = b'{"schemaVersion": 99}'
+    add_other_stack(stack, "Web")
+    stack.live["Proxy"] = 1
+    assert ([alert["kind"] for alert in stack.scan()], stack.objects[key]) == (["drift"], body)
+
+
+def add_other_stack(stack: WatchedStack, name: str) -> None:
+    state = {"version": 8, "stackName": name, "region": "us-east-1", "resources": {}}
+    stack.objects[f"cdkd/{name}/us-east-1/state.json"] = json.dumps(state).encode()
+
+
+def edit_and_accept(stack: WatchedStack) -> WatchedStack:
+    add_other_stack(stack, "Billing")
+    stack.scan()
+    stack.live |= EDITS
+    stack.scan()
+    for name in ACCEPTED:
+        stack.accept(name, "--reason", "incident 42")
+    stack.scan()
+    return stack
+
+
+@pytest.mark.parametrize("create", SOURCES)
+def test_unknown_fields_survive_at_any_depth(
+    create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = edit_and_accept(create(monkeypatch))
+    (acceptances,) = (key for key in stack.objects if "acceptances/" in key)
+    models: dict[str, type[VersionedModel]] = {
+        stack.get_key(HISTORY): FindingHistory,
+        stack.get_key(SNAPSHOT): StackSnapshot,
+        stack.get_key(INDEX): ResourceIndex,
+        acceptances: AcceptanceDocument,
+    }
+    before = {k: add_unknown_fields(m.parse(stack.objects[k])).to_json_bytes() for k, m in models.items()}
+    stack.objects |= before
+    assert stack.scan() == []
+    stack.live |= {"Ssh": 2, "Proxy": 1}
+    stack.accept("Proxy")
+    stack.deploy()
+    (alert,) = stack.scan()
+    assert "corrupt" not in json.dumps(alert)
+    for key, body in before.items():
+        assert stack.objects[key].decode().count(UNKNOWN_FIELD) == body.decode().count(UNKNOWN_FIELD), key
+
+
+def test_lease_that_is_taken_over_keeps_unknown_fields(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan(fault="PutObject findings/")
+    record_objects("lease", {LEASE: stack.objects[LEASE]})
+    update(stack, LEASE, **{UNKNOWN_FIELD: 1})
+    stack.scan(fault="PutObject findings/")
+    assert UNKNOWN_FIELD in json.loads(stack.objects[LEASE])
+
+
+@pytest.mark.parametrize("create", SOURCES)
+@pytest.mark.parametrize("part", ["acceptances/", "snapshots/"])
+def test_newer_object_blocks_removals(
+    create: type[WatchedStack], part: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = edit_and_accept(create(monkeypatch))
+    command = (
+        "drift",
+        "Shop",
+        "--revert",
+        "--remove-undeclared",
+        "--dry-run",
+        "--only",
+        "Group",
+        *stack.options,
+    )
+    assert "newer version" not in invoke_cli_without_capsys(*command).output
+    update(stack, next(key for key in sorted(stack.objects) if part in key), schemaVersion=99)
+    result = invoke_cli_without_capsys(*command)
+    if create is WatchedCloudFormationStack and part == "acceptances/":
+        # Without the control bucket's acceptances, the whole revert is refused.
+        assert (result.status, result.out, "Nothing was reverted" in result.err) == (1, "", True)
+    else:
+        assert re.search(r"could not revert .*(could not be loaded|newer version).*\n.*tcp:22", result.output)
+    assert "was written by a newer version" in result.output
+
+
+@pytest.mark.parametrize("create", SOURCES)
+def test_scan_after_accepting_is_quiet(create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch) -> None:
+    stack = edit_and_accept(create(monkeypatch))
+    record_objects(stack.id.source.value, stack.objects)
+    assert stack.scan() == []
+
+
+@pytest.mark.parametrize("create", SOURCES)
+@pytest.mark.parametrize("release", RELEASES)
+def test_upgrade_keeps_findings_their_ages_and_acceptances(
+    create: type[WatchedStack], release: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = create(monkeypatch)
+    stack.live |= EDITS
+    stack.objects = load_objects(release, stack.id.source.value)
+    stack.wait(24 * 8)
+    history = json.loads(stack.objects[stack.get_key(HISTORY)])
+    if isinstance(stack, WatchedCloudFormationStack):
+        stack.api.stacks["Shop"].description["StackId"] = history["stateUri"]
+    ages = {
+        (f["logicalId"], f["path"]): f["firstSeen"] for f in history["findings"] if f["state"] != "accepted"
+    }
+    (reminder,) = stack.scan()
+    assert (reminder["change"], reminder["updates"], len(ages)) == ("persisting", {}, 3)
+    assert {(f["logicalId"], f["path"]): f["status"]["firstSeen"] for f in reminder["findings"]} == ages
+    findings = json.loads(stack.objects[stack.get_key(LATEST)])["findings"]
+    assert [f["suppression"]["reason"] for f in findings if "suppression" in f] == ["incident 42"] * len(
+        ACCEPTED
+    )
+
+
+def test_upgrade_does_not_page_for_a_known_critical_finding() -> None:
+    """Release 0.4.0 had no urgent topic, so its histories record nothing as sent there."""
+    history = FindingHistory.parse(load_objects("0.4.0", "cdkd")[HISTORY])
+    assert "critical" in {finding.level for finding in history.open_findings}
+    assert [update for update in list_updates(history, history.updated_at) if update.is_due] == []
+
+
+def test_scan_after_ignoring_is_quiet(stack: WatchedStack) -> None:
+    stack.live["Ssh"] = 1
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    assert stack.scan()
+    record_objects("rule", stack.objects)
+    assert stack.scan() == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStack, release: str) -> None:
+    stack.live["Ssh"] = 1
+    stack.objects = load_objects(release, "rule")
+    assert stack.scan() == []
+    (finding,) = json.loads(stack.objects[LATEST])["findings"]
+    assert finding["suppression"]["reason"] == "being migrated"

@@ -1,0 +1,53 @@
+"""Reverts of a path that an ignore rule leaves to a tool's role."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.timestamps import format_timestamp
+from tests.support.gate.harness import approve_and_execute, get_id
+from tests.support.gate.step_functions import ACCOUNT
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
+
+RULE = '[[ignore]]\nlogical_id = "Orders"\npath = "VisibilityTimeout"\nby = "Tuner"\nreason = "tuning"\n'
+
+
+@pytest.fixture(autouse=True, params=["Tuner", "Intruder"])
+def _edit_and_scan(gate: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let a role change the timeout of `Orders`. The scanner hides only the tool's value."""
+    gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=RULE)
+    gate.drift("Orders")
+    parameters = {"queueUrl": gate.queues["Orders"], "attributes": {"VisibilityTimeout": "120"}}
+    record = build_record("sqs", "SetQueueAttributes", parameters)
+    record["userIdentity"] = build_role_session(request.param, ACCOUNT)
+    record["eventTime"] = format_timestamp(datetime.now(UTC))
+    respond = gate.calls.before
+
+    def intercept(operation: str, arguments: dict[str, Any]) -> Any:
+        if operation == "LookupEvents":
+            return {"Events": [{"CloudTrailEvent": json.dumps(record)}]}
+        return respond(operation, arguments)
+
+    monkeypatch.setattr(gate.calls, "before", intercept)
+    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    response = gate.harness.invoke({"stack": "Shop", "region": "us-east-1", "attribution": True})
+    assert response["exitStatus"] == {"Tuner": 0, "Intruder": 1}[request.param]
+    gate.harness.alerts()
+
+
+def test_revert_of_the_stack_leaves_the_path_alone_and_says_so(gate: Any) -> None:
+    gate.drift("Returns")
+    assert approve_and_execute(gate)["ending"] == "reverted"
+    assert gate.calls.writes == ["SetQueueAttributes returns"]
+    message = gate.harness.alerts()[0]["Message"]
+    assert "an ignore rule leaves this path to a tool's role" in message
+    assert f"request the finding {get_id('Orders')}" in message
+
+
+def test_revert_by_id_restores_the_deployed_value(gate: Any) -> None:
+    assert approve_and_execute(gate, findings=[get_id("Orders")])["ending"] == "reverted"
+    assert gate.live("Orders") == 30

@@ -1,0 +1,158 @@
+"""What approvers see before and after a revert."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.core.errors import UpdateFailed, UsageError
+from driftwarden.core.model import StackRef
+from driftwarden.gate.client import PlanRecord
+from driftwarden.gate.documents import PlanDocument, RunOutcome
+from driftwarden.gate.messages import review
+from driftwarden.gate.record_text import render_plan_record
+from driftwarden.remediation.apply import worker
+from driftwarden.remediation.write.writes import apply_update
+from driftwarden.state.keys import StateKeys
+from tests.support.gate.harness import get_id
+
+
+def add_public_policy(gate: Any) -> None:
+    policy = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
+    gate.harness.sqs.set_queue_attributes(
+        QueueUrl=gate.queues["Returns"], Attributes={"Policy": json.dumps(policy)}
+    )
+
+
+def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
+    """Paste the offered approval. Return the subject and body of the outcome notification."""
+    gate.drift("Orders")
+    plan = gate.plan(**request)
+    gate.request_approval(plan)
+    gate.decide(plan, **plan["review"]["decisions"]["approve"])
+    gate.execute(plan)
+    gate.verify(plan)
+    gate.notify(plan)
+    (outcome,) = (alert for alert in gate.harness.alerts() if "stillDrifted" in alert["Message"])
+    return outcome["Subject"], json.loads(outcome["Message"])
+
+
+def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
+    add_public_policy(gate)
+    subject, outcome = run_revert(gate)
+    assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: 1 finding left out, the rest reverted"
+    assert [(entry["logicalId"], entry["severity"]) for entry in outcome["stillDrifted"]] == [
+        ("Returns", "critical")
+    ]
+
+
+def test_successful_revert_is_not_announced_with_the_severity_of_another_finding(gate: Any) -> None:
+    add_public_policy(gate)
+    subject, outcome = run_revert(gate, findings=[get_id("Orders")])
+    assert subject == "INFO [revert] Shop 123456789012 us-east-1: reverted, 1 other finding open"
+    assert [entry["severity"] for entry in outcome["stillDrifted"]] == ["critical"]
+
+
+def test_retry_command_names_the_deployment(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("DEPLOYMENT", "Staging")
+    monkeypatch.setattr(worker, "apply_update", Mock(side_effect=UpdateFailed("refused")))
+    _, outcome = run_revert(gate, findings=[get_id("Orders")])
+    assert outcome["again"]["command"].endswith("--reason retry --deployment Staging")
+
+
+def test_subject_of_a_failed_revert_counts_the_findings_that_the_body_lists(
+    gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    add_public_policy(gate)
+    monkeypatch.setattr(worker, "apply_update", Mock(side_effect=UpdateFailed("refused")))
+    subject, outcome = run_revert(gate, findings=[get_id("Orders")])
+    assert (subject.endswith(", 2 still drifted"), len(outcome["stillDrifted"])) == (True, 2)
+
+
+def test_request_with_removals_leaves_no_drift(gate: Any) -> None:
+    add_public_policy(gate)
+    _, outcome = run_revert(gate, removals=True)
+    assert (outcome["kind"], outcome["stillDrifted"], len(outcome["results"])) == ("reverted", [], 2)
+
+
+def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def write_with_side_effect(update: Any) -> None:
+        apply_update(update)
+        gate.harness.sqs.set_queue_attributes(
+            QueueUrl=gate.queues["Orders"], Attributes={"DelaySeconds": "9"}
+        )
+
+    monkeypatch.setattr(worker, "apply_update", write_with_side_effect)
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
+    _, outcome = run_revert(gate)
+    assert "outside the plan: DelaySeconds" in outcome["results"][0]["reason"]
+
+
+def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
+    gate: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(review, "MAX_LIST_BYTES", 200)
+    gate.record(MessageRetentionPeriod=60)
+    plan = gate.plan(findings=[get_id(name, "MessageRetentionPeriod") for name in gate.queues])
+    (warning,) = plan["review"]["warnings"]
+    assert warning["warning"].startswith("[HIGH]")
+    assert plan["review"]["omitted"] == {"warnings": 3, "resources": 2}
+    gate.request_approval(plan)
+    with pytest.raises(UsageError, match="omitted 3 warnings"):
+        gate.decide(plan)
+    assert gate.decide(plan, by="d-2", planId=plan["planId"])["resources"] == 2
+
+
+def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: Any) -> None:
+    gate.drift("Orders")
+    add_public_policy(gate)
+    key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1"))
+    gate.harness.s3.put_object(Bucket="state", Key=key, Body=b"{")
+    review = gate.plan(removals=True)["review"]
+    assert [w["logicalId"] for w in review["warnings"] if "was accepted" in w["warning"]] == ["Orders"]
+    assert "could not be loaded" in review["refused"][0]["reason"]
+
+
+def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
+    gate.drift("Orders")
+    add_public_policy(gate)
+    gate.request_approval(gate.plan(removals=True))
+    (request,) = gate.harness.alerts()
+    assert request["Subject"] == "CRITICAL [revert] Shop 123456789012 us-east-1: 2 resources to approve"
+
+
+@pytest.mark.parametrize(
+    ("is_write_wrong", "reason"),
+    [
+        (True, "AWS returns a value that was not sent"),
+        (False, "not verified: it differs from the expected values"),
+    ],
+)
+def test_plan_record_gives_the_reason_for_a_partial_revert(
+    gate: Any, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str
+) -> None:
+    monkeypatch.setattr(
+        "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
+    )
+    if is_write_wrong:
+        monkeypatch.setattr(worker, "apply_update", lambda _: gate.drift("Orders", seconds=7))
+    gate.drift("Orders")
+    plan = gate.approved()
+    gate.execute(plan)
+    gate.drift("Orders", seconds=7)
+    gate.verify(plan)
+    assert gate.notify(plan)["ending"] == "partiallyReverted"
+    record = PlanRecord(
+        plan=PlanDocument.model_validate(*gate.list_documents("plans")),
+        number=1,
+        execution="run",
+        status="FAILED",
+        decision=None,
+        outcome=RunOutcome.model_validate(*gate.list_documents("outcomes")),
+    )
+    assert reason in "\n".join(render_plan_record(record))

@@ -1,0 +1,361 @@
+"""The requester selects findings or a stack, and an approval applies exactly that."""
+
+from __future__ import annotations
+
+import json
+from types import SimpleNamespace
+from typing import Any
+
+import boto3
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import (
+    DriftwardenError,
+    PlanMismatch,
+    UnverifiedInvocationError,
+    UsageError,
+)
+from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.core.model import StackId
+from driftwarden.gate.client import ApprovalClient, GateResources
+from tests.integration.gate.test_printed_inputs import get_last_email
+from tests.support.cli.printed_commands import find_command, find_input
+from tests.support.cli.runner import invoke_cli_without_capsys as invoke
+from tests.support.gate.harness import approve_and_execute, edit_and_scan, get_id, get_tags, open_request
+from tests.support.gate.step_functions import MACHINES, RUN
+from tests.support.notifications.alerts import format_email
+from tests.support.paths import ROOT
+
+SECRET = "correct-horse/battery+staple"
+
+
+def get_attributes(gate: Any, name: str) -> dict[str, str]:
+    response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues[name], AttributeNames=["All"])
+    result: dict[str, str] = response["Attributes"]
+    return result
+
+
+@pytest.fixture
+def drifted_gate(gate: Any) -> Any:
+    """Give both queues two drifted properties, an undeclared delay and an undeclared tag."""
+    gate.record(MaximumMessageSize=262_144)
+    for url in gate.queues.values():
+        gate.harness.sqs.set_queue_attributes(
+            QueueUrl=url,
+            Attributes={"VisibilityTimeout": "120", "MaximumMessageSize": "2048", "DelaySeconds": "7"},
+        )
+        gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"made": "by hand"})
+    gate.calls.recorded.clear()
+    return gate
+
+
+class TestFindings:
+    def test_only_the_finding_is_planned_reverted_and_verified(self, drifted_gate: Any) -> None:
+        result = approve_and_execute(drifted_gate, findings=[get_id("Orders")])
+        assert result == {"ending": "reverted", "Orders": "reverted"}
+        after = get_attributes(drifted_gate, "Orders")
+        assert (after["VisibilityTimeout"], after["MaximumMessageSize"]) == ("30", "2048")
+        assert drifted_gate.live("Returns") == 120
+        assert (after["DelaySeconds"], get_tags(drifted_gate, "Orders")) == ("7", {"made": "by hand"})
+        (plan,) = drifted_gate.list_documents("plans")
+        assert not [word for word in ("Returns", "Maximum", "Delay", "made") if word in json.dumps(plan)]
+
+    def test_change_and_removal_are_selected_independently(self, drifted_gate: Any) -> None:
+        findings = [get_id("Orders"), get_id("Returns", "DelaySeconds")]
+        assert approve_and_execute(drifted_gate, findings=findings)["ending"] == "reverted"
+        orders, returns = (get_attributes(drifted_gate, name) for name in ("Orders", "Returns"))
+        assert (orders["VisibilityTimeout"], orders["DelaySeconds"]) == ("30", "7")
+        assert (returns["VisibilityTimeout"], returns["DelaySeconds"]) == ("120", "0")
+        assert get_tags(drifted_gate, "Returns") == {"made": "by hand"}
+
+    def test_safeguarded_item_needs_its_id(self, gate: Any) -> None:
+        gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"ManagedBy": "x", "plain": "x"})
+        finding = get_id("Orders", "Tags.ManagedBy")
+        whole = open_request(gate, removals=True)
+        assert finding in whole["review"]["refused"][0]["reason"]
+        assert "ManagedBy" not in json.dumps(whole["review"]["warnings"])
+        gate.decide(whole)
+        gate.execute(whole)
+        assert get_tags(gate, "Orders") == {"ManagedBy": "x"}
+        single = open_request(gate, findings=[finding])
+        gate.decide(single, by="d-2")
+        gate.execute(single)
+        assert get_tags(gate, "Orders") == {}
+
+    @pytest.mark.parametrize(
+        ("selection", "message"),
+        [
+            ({"findings": [get_id("Orders"), get_id("Orders", "Visibility")]}, "No finding has the id"),
+            ({"findings": [get_id("Orders", stack="Other")]}, "no stack that allows reverts"),
+            ({"findings": [get_id("Orders"), get_id("Orders", stack="Other")]}, "different stacks"),
+            ({"findings": []}, "findings: List should have at least"),
+            ({"findings": ["Orders"]}, "findings.0"),
+            ({"findings": None}, "findings"),
+            ({"findings": [get_id("Orders")], "removals": True}, "removals: Extra"),
+            ({"findings": [get_id("Orders")], "reason": "x"}, "reason"),
+            ({"finding": [get_id("Orders")]}, "finding: Extra"),
+            ({"removals": "no"}, "removals"),
+        ],
+    )
+    def test_mistyped_request_is_refused(self, gate: Any, selection: dict[str, Any], message: str) -> None:
+        gate.drift()
+        with pytest.raises(UsageError, match=message):
+            gate.plan(**selection)
+        assert (gate.list_documents("plans"), gate.harness.alerts()) == ([], [])
+
+    def test_ignored_finding_is_refused(self, drifted_gate: Any) -> None:
+        rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
+        drifted_gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
+        with pytest.raises(UsageError, match="because it is ignored"):
+            drifted_gate.plan(findings=[get_id("Orders", "DelaySeconds")])
+
+    def test_deleted_resource_explains_its_refusal(self, gate: Any) -> None:
+        gate.harness.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
+        gate.drift("Returns")
+        plan = gate.plan(findings=[get_id("Orders", "")])
+        assert (plan["outcome"], "was deleted" in plan["why"]) == ("nothingRevertible", True)
+
+    def test_deleted_policy_is_restored_only_by_its_id(self, gate: Any) -> None:
+        location = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
+        state, url = json.load(gate.harness.s3.get_object(**location)["Body"]), gate.queues["Orders"]
+        statement = {"Effect": "Allow", "Principal": {"AWS": "123456789012"}, "Action": "sqs:SendMessage"}
+        properties = {"Queues": [url], "PolicyDocument": {"Statement": [statement]}}
+        row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": properties}
+        state["resources"]["Grant"] = row
+        gate.harness.s3.put_object(**location, Body=json.dumps(state))
+        assert get_id("Grant", "") in gate.plan()["why"]
+        assert approve_and_execute(gate, findings=[get_id("Grant", "")])["ending"] == "reverted"
+        assert "sqs:SendMessage" in get_attributes(gate, "Orders")["Policy"]
+
+    def test_id_selects_the_account_of_the_role(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        other = {"roleArn": "arn:aws:iam::999999999999:role/reader"}
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"999999999999/us-east-1/Shop": other}))
+        with pytest.raises(UsageError, match="no stack that allows reverts"):
+            gate.plan(findings=[get_id("Orders")])
+        with pytest.raises(DriftwardenError):
+            gate.plan(findings=[compute_finding_id(StackId("999999999999", "us-east-1", "Shop"), "A", "B")])
+        assert "AssumeRole" in dict(gate.calls.recorded)
+
+    def test_forged_history_changes_only_the_editor_in_the_review(self, drifted_gate: Any) -> None:
+        before = drifted_gate.plan(findings=[get_id("Orders")])
+        record_editor(drifted_gate)
+        history = drifted_gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
+        history["findings"] = [{**f, "level": "low", "digest": "00"} for f in history["findings"]]
+        drifted_gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
+        drifted_gate.calls.recorded.clear()
+        after = drifted_gate.plan(findings=[get_id("Orders")])
+        assert after["review"].pop("editedBy") == {get_id("Orders"): "zoe: E at T, console [exact]"}
+        assert after["review"] == before["review"]
+        read = {
+            p["Key"].split("/")[0] for _, p in drifted_gate.calls.recorded if p.get("Bucket") == "reports"
+        }
+        assert read - {"decisions"} == {"snapshots", "plans", "findings"}
+
+
+class TestWholeStack:
+    def test_nothing_is_removed_or_warned_about_by_default(self, drifted_gate: Any) -> None:
+        assert approve_and_execute(drifted_gate)["ending"] == "reverted"
+        assert get_attributes(drifted_gate, "Orders")["DelaySeconds"] == "7"
+        assert get_tags(drifted_gate, "Orders") == {"made": "by hand"}
+        assert "DelaySeconds" not in drifted_gate.harness.alerts()[0]["Message"]
+
+    def test_removals_remove_every_undeclared_value(self, drifted_gate: Any) -> None:
+        result = approve_and_execute(drifted_gate, removals=True)
+        assert result == {"ending": "reverted", "Orders": "reverted", "Returns": "reverted"}
+        assert drifted_gate.plan(removals=True)["outcome"] == "nothingToRevert"
+
+    def test_request_without_removals_says_how_to_include_them(self, gate: Any) -> None:
+        gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"made": "by hand"})
+        plan = gate.plan()
+        assert (plan["outcome"], '"removals": true' in plan["why"]) == ("nothingRevertible", True)
+
+    def test_value_added_after_approval_blocks_removal(self, drifted_gate: Any) -> None:
+        plan = open_request(drifted_gate, findings=[get_id("Orders", "Tags.made")])
+        drifted_gate.decide(plan)
+        drifted_gate.harness.sqs.tag_queue(QueueUrl=drifted_gate.queues["Orders"], Tags={"later": "by hand"})
+        drifted_gate.calls.recorded.clear()
+        drifted_gate.execute(plan)
+        assert drifted_gate.calls.writes == []
+        (result,) = drifted_gate.list_documents("results")
+        assert result["status"] == "changedSincePlanned"
+        assert "its undeclared values changed" in result["reason"]
+
+    def test_completed_removal_is_not_repeated(self, drifted_gate: Any) -> None:
+        plan = open_request(drifted_gate, removals=True)
+        drifted_gate.decide(plan)
+        drifted_gate.execute(plan)
+        drifted_gate.calls.recorded.clear()
+        drifted_gate.execute(plan)
+        assert drifted_gate.calls.writes == []
+
+
+class TestForgedSelection:
+    @pytest.mark.parametrize(
+        ("kind", "widen", "error"),
+        [
+            ("decisions", lambda d: d.update(removals=["Orders"]), UnverifiedInvocationError),
+            ("decisions", lambda d: d["resources"].append("Returns"), UnverifiedInvocationError),
+            ("plans", lambda d: d["plan"].update(scope={"removals": True}), PlanMismatch),
+            ("plans", lambda d: d["plan"]["scope"]["paths"]["Orders"].append("DelaySeconds"), PlanMismatch),
+        ],
+    )
+    def test_widened_request_causes_no_writes(
+        self, drifted_gate: Any, kind: str, widen: Any, error: Any
+    ) -> None:
+        plan, harness = drifted_gate.approved("Orders"), drifted_gate.harness
+        (key,) = (key for key in harness.stored() if key.startswith(f"{kind}/"))
+        widen(document := harness.report(key))
+        harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
+        with pytest.raises(error):
+            drifted_gate.execute(plan)
+        assert drifted_gate.calls.writes == []
+
+    def test_approval_that_tried_to_narrow_the_plan_does_not_count(self, drifted_gate: Any) -> None:
+        plan = drifted_gate.approved()
+        (decided,) = (arn for arn in drifted_gate.states.executions if arn.endswith(":d-1"))
+        execution = drifted_gate.states.executions[decided]
+        execution["input"] = json.dumps({**json.loads(execution["input"]), "resources": ["Orders"]})
+        with pytest.raises(UnverifiedInvocationError):
+            drifted_gate.execute(plan)
+        assert drifted_gate.calls.writes == []
+
+
+def record_editor(gate: Any) -> None:
+    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+    history = gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
+    who = {"person": "zoe", "tool": "console", "event": "E", "time": "T", "certainty": "exact", "url": ""}
+    history["findings"] = [{**finding, "who": who} for finding in history["findings"]]
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
+
+
+class TestCommands:
+    @pytest.fixture(autouse=True)
+    def client(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        machines = {name.removesuffix("_ARN").lower(): arn for name, arn in MACHINES.items()}
+        resources = GateResources(reports="reports", **machines)
+        client = ApprovalClient(clients=get_default_clients(), gate_resources=resources)
+        monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
+        self.sent: list[dict[str, Any]] = []
+
+        def start(_: Any, machine: str, given: dict[str, Any]) -> Any:
+            self.sent.append(given)
+            return {"missing": 0} if "decision" in given else {"plan": gate.plan(**given)}
+
+        monkeypatch.setattr(ApprovalClient, "_start_and_wait", start)
+
+    def test_account_precedes_the_stack_name(self, drifted_gate: Any) -> None:
+        printed = invoke("revert", "request", "123456789012/Shop", "--reason", "undo the hotfix").out
+        assert (self.sent[0]["account"], self.sent[0]["stack"]) == ("123456789012", "Shop")
+        assert "Stack Shop in us-east-1 of account 123456789012" in printed
+
+    def test_advised_command_and_input_request_one_finding(
+        self, gate: Any, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setenv("HAS_GATE", "true")
+        gate.drift("Orders")
+        gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
+        alert = format_email(json.loads(gate.harness.alerts()[0]["Message"]))
+        explained = invoke("explain", get_id("Orders"), "--state-bucket=state", "--reports-bucket=reports")
+        assert find_command(explained.out, "request") == find_command(alert, "request")
+        assert "is awaiting approval" in invoke(*find_command(alert, "request")).out
+        again = gate.plan(**find_input(explained.out, "state machine with"))
+        assert (again["outcome"], again["review"]["scope"]) == (
+            "alreadyOpen",
+            {"findings": [get_id("Orders")]},
+        )
+
+    @pytest.mark.parametrize("names", [("Shop", get_id("Orders")), (get_id("Orders"), "--remove-undeclared")])
+    def test_ids_cannot_be_combined_with_a_stack(self, names: tuple[str, ...]) -> None:
+        assert (invoke("revert", "request", *names, "--reason", "undo").status, self.sent) == (1, [])
+
+    @pytest.mark.parametrize("answer", ["y", "n"])
+    def test_approve_shows_the_request_first(
+        self, drifted_gate: Any, monkeypatch: pytest.MonkeyPatch, answer: str
+    ) -> None:
+        record_editor(drifted_gate)
+        plan = open_request(drifted_gate, findings=[get_id("Orders")], requestedBy="ann")
+        monkeypatch.setattr("sys.stdin", SimpleNamespace(isatty=lambda: True, readline=lambda: answer))
+        shown = invoke("revert", "approve", plan["planId"][:12], "--reason", "fine").out.partition("[y/N]")[0]
+        for part in (
+            "by: ann",
+            "Reason: undo",
+            "Deadline: 2025-01-31T09:15:00Z",
+            "120 -> 30",
+            "edited by zoe",
+        ):
+            assert part in shown
+        assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
+
+    def test_request_whose_findings_ended_is_shown_as_expired(self, gate: Any) -> None:
+        edit_and_scan(gate, 120)
+        plan = open_request(gate)
+        edit_and_scan(gate, 30)
+        assert f"{plan['planId'][:12]}  expired  Shop" in invoke("revert", "list").out
+        assert "all of its findings have ended" in invoke("revert", "show", plan["planId"]).out
+
+    def test_list_has_open_and_past_requests(self, drifted_gate: Any) -> None:
+        waiting = open_request(drifted_gate, findings=[get_id("Orders")])
+        past = drifted_gate.plan(removals=True)
+        drifted_gate.notify(past, "expired")
+        drifted_gate.states.end(f"{RUN}:{past['name']}", "SUCCEEDED")
+        drifted_gate.states.start(f"{RUN}:forged", {"review": 1})
+        assert invoke("revert", "list").out.splitlines()[::2] == [
+            f"{waiting['planId'][:12]}  open until 2025-01-31T09:15:00Z  Shop (123456789012 us-east-1): "
+            "1 finding",
+            f"{past['planId'][:12]}  expired  Shop (123456789012 us-east-1): all drift, with removals",
+        ]
+
+
+class TestNotification:
+    def test_request_for_one_finding_is_short_and_names_the_editor(self, drifted_gate: Any) -> None:
+        record_editor(drifted_gate)
+        plan = open_request(drifted_gate, findings=[get_id("Orders", "DelaySeconds")], requestedBy="ann")
+        text = get_last_email(drifted_gate)[1]
+        assert len(text.splitlines()) <= 17
+        guide = (ROOT / "docs/guides/revert.md").read_text()
+        assert [line for line in text.splitlines() if line[:11] not in guide] == []
+        assert text.count('{"planId"') == 2
+        assert find_input(text, "approve")["planId"] == plan["planId"][:12]
+        for part in ("by: ann", "Reason: undo", "1 approval by", "DelaySeconds: 7 -> ", "edited by zoe"):
+            assert part in text
+
+    @pytest.mark.parametrize("has_chat", [True, False])
+    def test_request_goes_to_chat(self, gate: Any, monkeypatch: pytest.MonkeyPatch, has_chat: bool) -> None:
+        monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": has_chat}}))
+        gate.drift("Orders")
+        open_request(gate, requestedBy="<!channel>```")
+        messages = [json.loads(alert["Message"]) for alert in gate.harness.alerts()]
+        texts = [message["content"]["description"] for message in messages if "content" in message]
+        assert [("120 -&gt; 30" in t, "<" in t, t.count("```")) for t in texts] == [
+            (True, False, 2)
+        ] * has_chat
+
+    def test_chat_failure_does_not_fail_the_request(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("CHAT_TOPIC_ARN", f"{gate.harness.topic}-missing")
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
+        gate.drift("Orders")
+        open_request(gate)
+        assert len(gate.harness.alerts()) == 1
+
+    def test_undeclared_secret_is_redacted(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
+        monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
+        boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
+        reference = "{{resolve:secretsmanager:db:SecretString:password}}"
+        gate.record(Tags=[{"Key": "login", "Value": reference}])
+        for url in gate.queues.values():
+            gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"login": SECRET, "copy": f"x{SECRET}"})
+            gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "7"})
+        plan = open_request(gate, removals=True)
+        gate.decide(plan)
+        gate.execute(plan)
+        gate.verify(plan)
+        gate.notify(plan)
+        assert get_attributes(gate, "Orders")["DelaySeconds"] == "0"
+        harness = gate.harness
+        stored = "".join(harness.body(key) for key in harness.stored())
+        everything = "".join((stored, json.dumps(harness.alerts()), harness.log(), harness.printed()))
+        assert "DelaySeconds" in everything
+        assert "battery" not in everything

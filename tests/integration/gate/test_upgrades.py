@@ -1,0 +1,71 @@
+"""The gate, with objects that earlier and later releases wrote."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.errors import GateError
+from driftwarden.gate.audit_store import AuditStore
+from driftwarden.reports.storage.s3 import ReportBucket
+from tests.support.gate.harness import approve_and_execute, open_request
+from tests.support.stored_objects import RELEASES, UNKNOWN_FIELD, load_objects, read_bucket, record_objects
+
+NEWER = json.dumps({"schemaVersion": 99})
+SNAPSHOT = ("reports", "snapshots/123456789012/us-east-1/Shop.json")
+ACCEPTANCES = ("state", "cdkd/_driftwarden/acceptances/Shop/us-east-1.json")
+POLICY = json.dumps({"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}]})
+
+
+def test_unknown_fields_do_not_stop_a_run(gate: Any) -> None:
+    gate.drift("Orders")
+    plan = gate.approved()
+    for key in gate.harness.stored():
+        if key.startswith(("plans/", "approvals/")):
+            body = json.dumps(gate.harness.report(key) | {UNKNOWN_FIELD: 1})
+            gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+    gate.execute(plan)
+    assert gate.live("Orders") == 30
+
+
+def test_newer_plan_cannot_be_approved(gate: Any) -> None:
+    gate.drift("Orders")
+    plan = open_request(gate)
+    (key,) = (key for key in gate.harness.stored() if key.startswith("plans/"))
+    gate.harness.s3.put_object(Bucket="reports", Key=key, Body=NEWER)
+    with pytest.raises(GateError, match="newer version"):
+        gate.decide(plan)
+
+
+@pytest.mark.parametrize("location", [SNAPSHOT, ACCEPTANCES])
+def test_newer_object_blocks_an_approved_removal(gate: Any, location: tuple[str, str]) -> None:
+    gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": POLICY})
+    plan = open_request(gate, removals=True)
+    gate.decide(plan)
+    gate.harness.s3.put_object(Bucket=location[0], Key=location[1], Body=NEWER)
+    gate.calls.recorded.clear()
+    gate.execute(plan)
+    (result,) = gate.list_documents("results")
+    assert (result["status"], gate.calls.writes) == ("changedSincePlanned", [])
+
+
+def test_removal_is_applied_if_no_object_is_newer(gate: Any) -> None:
+    gate.drift("Returns")
+    gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": POLICY})
+    assert approve_and_execute(gate, removals=True)["ending"] == "reverted"
+    record_objects("gate", read_bucket(gate.harness))
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_plan_of_an_earlier_release_keeps_its_id_and_results(gate: Any, release: str) -> None:
+    for key, body in load_objects(release, "gate").items():
+        gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
+    (stored,) = gate.list_documents("plans")
+    store = AuditStore(ReportBucket(get_default_clients(), "reports"))
+    assert store.find_plan(stored["planId"]).plan.removals
+    decision = store.get_decision(stored["planId"], 1)
+    assert decision
+    assert store.get_results(decision).keys() == {"Orders", "Returns"}

@@ -1,0 +1,86 @@
+"""The documentation matches the state machines, the roles and the tests that it names."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+import pytest
+
+from driftwarden import __version__
+from infra.approval.definitions import (
+    WorkflowTargets,
+    build_decide_definition,
+    build_revert_definition,
+    build_run_definition,
+)
+from scripts.synthesis import ROOT
+
+ARCHITECTURE: Final = (ROOT.parent / "docs/explanation/architecture.md").read_text(encoding="utf-8")
+ATTACKS_PAGE: Final = (ROOT.parent / "docs/reference/attacks.md").read_text(encoding="utf-8")
+DIAGRAM: Final = ARCHITECTURE.partition("stateDiagram-v2")[2].partition("```")[0]
+ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", ATTACKS_PAGE, re.MULTILINE)
+ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
+
+
+def build_definitions() -> list[dict[str, Any]]:
+    names = ("plan", "notify", "decide", "execute", "run", "remind")
+    functions = WorkflowTargets(partition="aws", **{name: name for name in names})
+    return [
+        build_revert_definition(functions),
+        build_run_definition(functions, approval_seconds=3600, four_eyes=True),
+        build_decide_definition(functions),
+    ]
+
+
+def find_successors(states: dict[str, Any], name: str) -> set[str]:
+    """Return the next states, skipping over Choice states."""
+    state = states[name]
+    actual = [state.get("Next"), state.get("Default")]
+    actual += [item["Next"] for item in (*state.get("Choices", []), *state.get("Catch", []))]
+    successors = {item for item in actual if item}
+    choices = {successor for successor in successors if states[successor]["Type"] == "Choice"}
+    return (successors - choices).union(*(find_successors(states, choice) for choice in choices))
+
+
+def test_diagram_has_all_states() -> None:
+    drawn = {name for arrow in ARROWS for name in arrow} - {"[*]"}
+    states = {
+        name
+        for machine in build_definitions()
+        for name, state in machine["States"].items()
+        if state["Type"] != "Choice"
+    }
+    assert states - drawn == {"RecordDecision"}, "only the decide state machine is omitted"
+    assert drawn <= states
+
+
+def test_diagram_transitions_exist() -> None:
+    states = {name: state for machine in build_definitions() for name, state in machine["States"].items()}
+    starts = {"Plan", "Cancel"}
+    opened = ("Open", "ScheduleReminder")
+    unmatched = [
+        (before, after)
+        for before, after in ARROWS
+        if not (after in starts if before == "[*]" else after in find_successors(states, before))
+    ]
+    assert unmatched == [opened], "one machine starts the other"
+
+
+@pytest.mark.parametrize("name", ATTACKS)
+def test_documented_attack_has_test(name: str) -> None:
+    tests = ROOT / "tests"
+    matches = [
+        path for path in tests.rglob("test_*.py") if f"def {name}(" in path.read_text(encoding="utf-8")
+    ]
+    assert matches
+
+
+def test_attack_table_is_parsed() -> None:
+    assert len(ATTACKS) > 10
+
+
+def test_changelog_matches_version() -> None:
+    changes = (ROOT.parent / "CHANGELOG.md").read_text(encoding="utf-8")
+    released = re.findall(r"^## \[(\d+\.\d+\.\d+)\] - \d{4}-\d\d-\d\d$", changes, re.MULTILINE)
+    assert released[0] == __version__

@@ -1,0 +1,66 @@
+"""The Makefile works in any folder, and installs only what a target needs."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.support.paths import ROOT
+
+
+@pytest.fixture
+def clone(tmp_path: Path) -> Path:
+    """A clone in which nothing is installed."""
+    folder = tmp_path.resolve() / "Ann's projects"
+    folder.mkdir()
+    for name in ("Makefile", "pyproject.toml", "functions", "infra", "scripts", "tests"):
+        (folder / name).symlink_to(ROOT / name)
+    return folder
+
+
+def run_make(clone: Path, *arguments: str, **variables: str) -> str:
+    environment = {"PATH": os.environ["PATH"], **variables}
+    return subprocess.check_output(["make", *arguments], cwd=clone, env=environment, text=True)
+
+
+def list_command_words(clone: Path, *arguments: str) -> list[str]:
+    return shlex.split(run_make(clone, "--dry-run", *arguments), comments=True)
+
+
+def read_pins(folder: str) -> set[str]:
+    return set(re.findall(r"^\S+==\S+", (ROOT / folder / "requirements.txt").read_text(), re.MULTILINE))
+
+
+def test_no_target_splits_the_path_of_the_clone(clone: Path) -> None:
+    (targets,) = re.findall(r"^\.PHONY: (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    paths = [word for word in list_command_words(clone, *targets.split()) if str(clone.parent) in word]
+    assert paths
+    assert [path for path in paths if str(clone) not in path] == []
+
+
+@pytest.mark.parametrize("target", ["synth", "bootstrap", "deploy"])
+@pytest.mark.parametrize("config", ["my stacks.toml", "/my files/stacks.toml"])
+def test_configuration_path_can_have_a_space(clone: Path, target: str, config: str) -> None:
+    assert f"config={clone / config}" in list_command_words(clone, target, f"CONFIG={config}")
+
+
+def test_deploying_installs_no_development_tools(clone: Path) -> None:
+    words = list_command_words(clone, "install", "smoke", "template", "bootstrap", "deploy", "destroy")
+    assert [word for word in words if word.endswith("requirements.txt")] == ["infra/requirements.txt"]
+
+
+def test_deploying_uses_the_tested_versions() -> None:
+    assert read_pins("infra") < read_pins("tests")
+
+
+def test_installers_get_the_ca_bundle_unless_they_have_their_own(clone: Path) -> None:
+    (clone / "show.mk").write_text(
+        "include Makefile\nshow:\n\t@echo $$PIP_CERT $$NODE_EXTRA_CA_CERTS $$SSL_CERT_FILE\n"
+    )
+    output = run_make(clone, "--file=show.mk", "show", AWS_CA_BUNDLE="company.pem", SSL_CERT_FILE="own.pem")
+    assert output.split() == ["company.pem", "company.pem", "own.pem"]

@@ -1,0 +1,159 @@
+"""What `make deploy` and `make destroy` do besides running the CDK."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import click
+import pytest
+from botocore.client import BaseClient
+from click.testing import CliRunner, Result
+
+from driftwarden.aws.clients import Clients
+from driftwarden.fleet.deployment import describe_deployment
+from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
+from infra.manage import (
+    delete_stacks,
+    delete_unused_stacks,
+    needs_revert_role,
+    prepare_update,
+    review_permissions,
+)
+from tests.support.cli.runner import use_fake_credentials
+
+CLIENTS: Any = SimpleNamespace(region="eu-central-1", account_id="111122223333")
+CHANGES = """Please confirm
+
+Stack Driftwarden (aws://111122223333/eu-central-1)
+IAM Statement Changes
+│ + │ ${Key.Arn} │ Allow │ kms:Decrypt │
+│   │            │       │ kms:Encrypt │
+│ - │ *          │ Deny  │ s3:*        │
+
+Number of stacks with differences: 10
+"""
+
+
+def review(changes: str, path: Path, answers: str) -> Result:
+    command = click.Command("deploy", callback=lambda: review_permissions(changes, path, CLIENTS, ask=True))
+    return CliRunner().invoke(command, input=answers)
+
+
+@pytest.mark.parametrize(("answers", "status"), [("yes\n", 0), ("no\n", 1), ("\n", 1), ("show\nno\n", 1)])
+def test_new_permissions_need_an_explicit_yes(tmp_path: Path, answers: str, status: int) -> None:
+    result = review(CHANGES, tmp_path / "changes.txt", answers)
+    assert result.exit_code == status
+    assert "  Driftwarden: 1 IAM statements added, 1 removed\n" in result.output
+    assert ("kms:Encrypt" in result.output) == ("show" in answers)
+    assert (tmp_path / "changes.txt").read_text(encoding="utf-8") == CHANGES
+
+
+@pytest.mark.parametrize(
+    ("changes", "status"), [("Number of stacks with differences: 0\n", 0), ("an unknown format", 1)]
+)
+def test_question_is_skipped_only_if_the_cdk_found_no_difference(
+    tmp_path: Path, changes: str, status: int
+) -> None:
+    assert review(changes, tmp_path / "changes.txt", "").exit_code == status
+
+
+@pytest.fixture
+def stacks() -> dict[str, str]:
+    """The status of each stack. The main one has a state machine with a running execution."""
+    return {"Driftwarden": "UPDATE_COMPLETE", "Driftwarden-scanners-1": "CREATE_COMPLETE"}
+
+
+@pytest.fixture
+def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str]) -> list[str]:
+    """Answer AWS requests from `stacks`, and record each write with its target."""
+    recorded: list[str] = []
+
+    def call(_client: Any, operation: str, params: Any) -> Any:
+        name = params.get("StackName")
+        if operation == "DescribeStacks":
+            described = [
+                {"StackName": key, "StackStatus": status, "Description": "Driftwarden: scanners"}
+                for key, status in stacks.items()
+            ]
+            if name:
+                is_kept = f"DeleteStack {name}" not in recorded
+                described = [stack for stack in described if stack["StackName"] == name and is_kept]
+            return {"Stacks": described or [{"StackStatus": "DELETE_COMPLETE"}]}
+        if operation == "ListStackResources":
+            machine = {"ResourceType": "AWS::StepFunctions::StateMachine", "PhysicalResourceId": "remind"}
+            return {"StackResourceSummaries": [machine] if name == "Driftwarden" else []}
+        if operation == "ListExecutions":
+            return {"executions": [{"executionArn": f"{params['stateMachineArn']}:1"}]}
+        if operation != "GetCallerIdentity":
+            recorded.append(f"{operation} {name or params['executionArn']}")
+        return {"Account": "111122223333", "Arn": "arn:aws:iam::111122223333:user/ann"}
+
+    use_fake_credentials(monkeypatch, "us-east-1")
+    monkeypatch.setattr(BaseClient, "_make_api_call", call)
+    return recorded
+
+
+def prepare(*, revert: bool) -> None:
+    watched = WatchedStack(name="Shop", region="us-east-1", revert=revert)
+    prepare_update(Clients(), DeploymentConfig(stacks=[watched]))
+
+
+def test_waiting_execution_is_stopped_before_its_stack_is_deleted(writes: list[str]) -> None:
+    delete_stacks(Clients(), ["Driftwarden"])
+    assert (writes[0], writes[-1]) == ("StopExecution remind:1", "DeleteStack Driftwarden")
+
+
+@pytest.mark.parametrize(("revert", "expected"), [(True, []), (False, ["StopExecution remind:1"])])
+def test_executions_are_stopped_only_if_the_gate_is_removed(
+    writes: list[str], expected: list[str], *, revert: bool
+) -> None:
+    prepare(revert=revert)
+    assert writes == expected
+
+
+def test_stack_whose_creation_failed_is_deleted_before_the_next_attempt(
+    writes: list[str], stacks: dict[str, str]
+) -> None:
+    name = "Driftwarden-scanners-1"
+    stacks[name] = "ROLLBACK_COMPLETE"
+    prepare(revert=True)
+    assert writes == [f"UpdateTerminationProtection {name}", f"DeleteStack {name}"]
+
+
+def test_first_deployment_needs_no_preparation(writes: list[str], stacks: dict[str, str]) -> None:
+    stacks.clear()
+    prepare(revert=False)
+    assert writes == []
+
+
+def test_only_unused_dependent_stacks_are_deleted(writes: list[str], stacks: dict[str, str]) -> None:
+    stacks["Driftwarden-members"] = "CREATE_COMPLETE"
+    delete_unused_stacks(describe_deployment(Clients()), DeploymentConfig())
+    assert [write for write in writes if "DeleteStack" in write] == ["DeleteStack Driftwarden-scanners-1"]
+
+
+READER, REVERTER = (f"StackSet-driftwarden-member-{role}-1a2b" for role in ("reader", "reverter"))
+UNIT, ROOT = "ou-ab12-shops111", "r-ab12"
+
+
+@pytest.mark.usefixtures("writes")
+@pytest.mark.parametrize(
+    ("units", "revert_unit", "existing", "expected"),
+    [
+        ([], ROOT, [], True),
+        ([], UNIT, [READER, REVERTER], True),
+        ([], UNIT, [READER], False),
+        ([UNIT], ROOT, [READER, REVERTER], True),
+        ([UNIT], ROOT, [REVERTER], False),
+    ],
+)
+def test_hub_gets_a_revert_role_only_if_its_unit_opted_in(
+    stacks: dict[str, str], units: list[str], revert_unit: str, existing: list[str], *, expected: bool
+) -> None:
+    stacks.update(dict.fromkeys(existing, "CREATE_COMPLETE"))
+    fleet = ScheduledFleet(
+        name="all", organization_id="o-a1b2c3d4e5", units=units, revert=True, revert_units=[revert_unit]
+    )
+    assert needs_revert_role(Clients(), DeploymentConfig(fleets=[fleet])) == expected

@@ -1,0 +1,162 @@
+"""Every alert has one format, one leading finding, and survives the failure of one of its parts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from importlib import import_module
+from typing import Any
+
+import pytest
+
+from tests.integration.notifications.test_fleet_alerts import (
+    PUBLIC,
+    RULE,
+    SECRET,
+    STACKS,
+    Shops,
+    fleet,
+    new_fleet,
+)
+from tests.support.memory.memory_fleet import Alert
+from tests.support.notifications.alerts import PlantedError, check_alert, format_email
+
+__all__ = ["fleet", "new_fleet"]
+
+
+def get_body(alert: Alert) -> dict[str, Any]:
+    """Return an alert's JSON without the fields that the harness adds."""
+    return {name: value for name, value in alert.items() if name not in ("text", "topic", "attributes")}
+
+
+def test_findings_of_two_scans_have_the_same_alert_as_those_of_one(fleet: Shops) -> None:
+    fleet.subscribe("Shop0")
+    fleet.edit("Shop0", VisibilityTimeout=5)
+    (together,) = fleet.run()
+    fleet.wait(1)
+
+    fleet.subscribe("Shop1")
+    fleet.edit("Shop1", VisibilityTimeout=5)
+    assert fleet.send_event("Shop1", "Logs", seconds=1) == []
+    (apart,) = fleet.send_event("Shop1", "Queue", seconds=60)
+
+    assert apart.keys() == together.keys()
+    assert apart["subject"] == together["subject"].replace("Shop0", "Shop1")
+    logs, queue = apart["findings"]
+    assert [logs.keys(), queue.keys()] == [finding.keys() for finding in together["findings"]]
+    assert apart["report"]["uri"] == logs["report"] != queue["report"]
+    assert "30 -> 5" in apart["text"]
+    assert f"revert request {logs['id']}" in apart["text"]
+
+
+def test_group_has_the_values_and_the_report_of_each_finding(fleet: Shops) -> None:
+    fleet.edit(*STACKS, VisibilityTimeout=5)
+    (alert,) = fleet.run()
+    assert [(f["stack"], f["expected"], f["live"]) for f in alert["findings"]] == [(s, 30, 5) for s in STACKS]
+    assert all(finding["stack"] in finding["report"] for finding in alert["findings"])
+
+
+@pytest.mark.parametrize("stacks", [STACKS[:1], STACKS], ids=["one stack", "group"])
+def test_subject_and_commands_are_about_the_leading_finding(fleet: Shops, stacks: list[str]) -> None:
+    fleet.edit(*stacks, Policy=PUBLIC)
+    fleet.subscribe(*stacks)
+    news, reminder = fleet.run() + fleet.run(25)
+    for alert in (news, reminder):
+        named = [finding for finding in alert["findings"] if finding["id"] in str(alert["nextSteps"])]
+        assert [finding["id"] for finding in named] == [alert["leadingFinding"]]
+        assert named[0]["summary"][:20] in alert["subject"]
+        assert f"These commands are for {named[0]['id']}, the finding in the subject." in alert["text"]
+        assert ("They apply only to stack Shop0." in alert["text"]) is (len(stacks) > 1)
+
+
+def test_subject_about_a_hidden_finding_offers_no_revert_of_another(fleet: Shops) -> None:
+    fleet.account.objects["ignore.toml"] = RULE
+    fleet.run()
+    fleet.subscribe("Shop0")
+    fleet.edit("Shop0", VisibilityTimeout=5)
+    (alert,) = fleet.run()
+    assert "ignored: " in alert["subject"]
+    assert f"ignore {alert['accepted'][0]['id']} --withdraw" in alert["text"]
+    assert alert["findings"][0]["id"] not in str(alert["nextSteps"])
+
+
+def test_every_email_can_be_rendered_from_its_json(new_fleet: Shops) -> None:
+    new_fleet.subscribe(*STACKS)
+    alerts = new_fleet.run()
+    new_fleet.edit("Shop0", Policy=PUBLIC)
+    new_fleet.account.objects["ignore.toml"] = RULE
+    alerts += new_fleet.run() + new_fleet.run(25)
+    assert len(alerts) == 4
+    for alert in alerts:
+        assert format_email(get_body(alert)) == alert["text"]
+
+
+def test_harness_rejects_an_alert_that_breaks_the_schema() -> None:
+    with pytest.raises(pytest.fail.Exception, match="breaks its schema"):
+        check_alert(json.dumps({"schemaVersion": 4, "kind": "drift"}))
+
+
+@pytest.mark.parametrize("stacks", [STACKS[:1], STACKS[:2]], ids=["one stack", "group"])
+@pytest.mark.parametrize(
+    ("module", "function", "part"),
+    [
+        ("findings", "summarize_finding", "The values of this finding"),
+        ("text_entries", "_format_change", "The details of this finding"),
+        ("commands", "_list_finding_steps", "The commands"),
+    ],
+)
+def test_alert_says_which_part_of_a_finding_failed(
+    fleet: Shops, stacks: list[str], module: str, function: str, part: str
+) -> None:
+    target = import_module(f"driftwarden.notifications.alert.{module}")
+    original: Callable[..., Any] = getattr(target, function)
+
+    def fail_for_logs(*arguments: Any) -> Any:
+        if any(getattr(argument, "logical_id", "") == "Logs" for argument in arguments):
+            raise PlantedError(SECRET)
+        return original(*arguments)
+
+    fleet.connect_topics()
+    fleet.subscribe(*stacks)
+    fleet.edit(*stacks, VisibilityTimeout=5)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(target, function, fail_for_logs)
+        page, chat, email = fleet.run()
+
+    assert email["subject"].startswith("CRITICAL [drift]")
+    assert "30 -> 5" in email["text"]
+    for message in (page, chat, email):
+        assert f"{part} could not be shown (PlantedError)" in str(message)
+        assert SECRET not in str(message)
+
+
+def test_alert_has_the_values_of_the_history_if_the_report_is_unreadable(fleet: Shops) -> None:
+    fleet.edit("Shop0", VisibilityTimeout=5)
+    fleet.account.fault = "GetObject reports/"
+    (alert,) = fleet.run()
+    assert "30 -> 5" in alert["text"]
+    assert "Its report could not be read." in alert["text"]
+
+
+@pytest.mark.parametrize("stacks", [STACKS[:1], STACKS[:2]], ids=["one stack", "group"])
+def test_alert_names_the_stack_and_the_cause_if_the_history_is_unreadable(
+    fleet: Shops, monkeypatch: pytest.MonkeyPatch, stacks: list[str]
+) -> None:
+    monkeypatch.setattr("driftwarden.notifications.alert.loader.AlertLoader._index_history", lambda *_: None)
+    fleet.edit(*stacks, Policy=PUBLIC)
+    (alert,) = fleet.run()
+    for text in ("CRITICAL", "Shop0", "SQS::Queue QueuePolicy", "history could not be read"):
+        assert text in alert["text"]
+
+
+def test_first_email_counts_all_stacks_after_a_late_confirmation(new_fleet: Shops) -> None:
+    new_fleet.edit("Shop0", VisibilityTimeout=5)
+    new_fleet.account.empty_topics = {"alerts"}
+    assert new_fleet.run() == []
+    new_fleet.deploy("Later")
+    new_fleet.account.empty_topics = set()
+    (alert,) = new_fleet.run()
+    assert alert["text"].startswith(
+        "Driftwarden now watches 7 stacks of 1 account in fleet all. "
+        "The first scan found 1 medium in 1 of them."
+    )

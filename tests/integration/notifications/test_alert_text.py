@@ -1,0 +1,190 @@
+"""What an alert is about decides its kind, severity, subject and text, through the scanner handler."""
+
+from __future__ import annotations
+
+import json
+import re
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.timestamps import format_timestamp
+from tests.support.cli.printed_commands import find_command
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.memory_aws import CALLER
+from tests.support.memory.watched_stack import (
+    HISTORY,
+    IGNORE_GROUP,
+    WatchedCloudFormationStack,
+    WatchedStack,
+)
+from tests.support.paths import ROOT
+
+GUIDE = ROOT / "docs/guides/respond-to-an-alert.md"
+
+
+@pytest.fixture
+def stack(monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
+    monkeypatch.setenv("HAS_GATE", "true")
+    watched = WatchedCloudFormationStack(monkeypatch)
+    watched.scan()
+    watched.live["Ssh"] = 1
+    return watched
+
+
+def scan(stack: WatchedStack, **event: Any) -> tuple[dict[str, Any], str, str]:
+    """Return the only alert's payload, subject and email text, which must fit on a phone."""
+    (alert,) = stack.scan(**event)
+    (message,) = stack.messages
+    assert len(message["email"].splitlines()) <= 15
+    assert message["email"].count("https://") == 1
+    return alert, message["sms"], message["email"]
+
+
+def test_the_guide_shows_a_real_alert(stack: WatchedStack) -> None:
+    _, subject, email = scan(stack)
+
+    def generalize(text: str) -> str:
+        return re.sub(r"\d{4}-\d\d-\d\dT[\d:]+Z|prefix=\S+", "", text)
+
+    assert generalize(f"Subject: {subject}\n\n{email}\n") in generalize(GUIDE.read_text())
+
+
+def test_added_policy_shows_what_it_allows(stack: WatchedStack) -> None:
+    stack.live |= {"Ssh": 0, "Extra": 2}
+    assert '"Effect":"Allow","Action":"*","Resource":"*"' in scan(stack)[2]
+
+
+def test_reminder_is_marked_in_all_parts(stack: WatchedStack) -> None:
+    stack.scan()
+    stack.wait(24)
+    alert, subject, email = scan(stack)
+    assert (alert["repeat"], subject) == (
+        True,
+        "CRITICAL [drift] Shop us-east-1: still open: port 22 is open to the internet (Group)",
+    )
+    assert f"Seen since {alert['findings'][0]['status']['since']}" in email
+
+
+def test_subject_has_the_most_severe_of_several_findings(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 5
+    assert scan(stack)[1].endswith("us-east-1: port 22 is open to the internet (Group), 1 more")
+
+
+def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStack) -> None:
+    stack.scan()
+    medium = "MEDIUM [drift] Shop us-east-1: "
+    for edit, event, subject in (
+        ({"Queue": 5}, {}, f"{medium}VisibilityTimeout changed from 30 to 5 (Queue)"),
+        (
+            {"Queue": 6},
+            {"only": "Queue"},
+            f"{medium}changed again: VisibilityTimeout changed from 30...",
+        ),
+        ({"Queue": 30}, {}, "INFO [ended] Shop us-east-1: Queue resolved"),
+        ({}, {"fault": "GetQueueAttributes"}, "HIGH [incomplete] Shop us-east-1: Queue not compared"),
+        ({}, {}, "INFO [ended] Shop us-east-1: no gap needs action"),
+    ):
+        stack.live |= edit
+        alert, sent, email = scan(stack, **event)
+        assert sent == f"{subject}; 1 critical open"
+        assert alert.get("severity", "info") == subject.split()[0].lower()
+        assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
+    stack.deny_state()
+    assert (
+        scan(stack)[1] == "HIGH [failed] Shop us-east-1: the scan failed (access was denied); 1 critical open"
+    )
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+@pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
+def test_acceptance_is_announced_with_its_terms(
+    create: type[WatchedStack], is_known: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = create(monkeypatch)
+    stack.live["Ssh"] = 1
+    if is_known:
+        stack.scan()
+    expiry = ("--expires", "2099-01-31") if is_known else ()
+    stack.accept("Ssh", "--reason", "vendor access", *expiry)
+    alert, subject, email = scan(stack)
+    assert subject == "CRITICAL [accepted] Shop us-east-1: accepted: port 22 is open to the internet (Group)"
+    assert alert["change"] == "accepted"
+    until = "until 2099-01-31" if is_known else "with no expiry"
+    assert re.search(rf'Accepted by {CALLER} at \S+, {until}: "vendor access"', email)
+    assert "CRITICAL, not fixed: " in email
+    assert not re.search("resolved|no drift|No action", email)
+    assert stack.scan() == []
+    assert find_command(email, "status") == ["status", "Shop", "--all"]
+    withdrawal = invoke_cli_without_capsys(*find_command(email, "--withdraw"), *stack.options, "--yes")
+    assert withdrawal.status == 0, withdrawal.output
+
+
+def test_ignore_rule_over_an_open_finding_is_announced_as_such(stack: WatchedStack) -> None:
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    _, alert = stack.scan()
+    email = stack.messages[1]["email"]
+    assert (alert["kind"], alert["severity"]) == ("accepted", "critical")
+    assert 'Ignored by ignore rule 1 (line 1), with no expiry: "being migrated"' in email
+    assert find_command(email, "--withdraw")[0] == "ignore"
+
+
+@pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
+def test_rule_change_prints_the_command_that_shows_its_file(
+    create: type[WatchedStack], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack = create(monkeypatch)
+    stack.scan()
+    stack.objects[stack.ignore_file] = IGNORE_GROUP
+    stack.scan()
+    command = find_command(stack.messages[0]["email"], "show")
+    # Without a deployment, the CLI must be told the control bucket.
+    options = stack.options if create is WatchedCloudFormationStack else ()
+    assert IGNORE_GROUP.decode() in invoke_cli_without_capsys(*command, *options).out
+
+
+def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedStack) -> None:
+    command = find_command(scan(stack)[2], "accept")
+    assert invoke_cli_without_capsys(*command, "--control-bucket", "control", "-y").status == 0
+    stack.live["Queue"] = 5
+    stack.scan()
+    stack.live["Queue"] = 30
+    alert, _, email = scan(stack)
+    assert (alert["kind"], alert["scan"]["suppressed"]) == ("resolved", {"critical": 1})
+    assert ("Suppressed: 1 critical." in email, "No action" in email) == (True, False)
+    for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
+        output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
+        assert re.search(rf"accepted by {CALLER} .*critical", output), options
+        assert "✓" not in output
+
+
+def test_reason_can_neither_forge_a_line_nor_carry_a_secret(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack.scan()
+    stack.accept("Ssh", "--reason", f'ok"\nNo action is needed.\x1b[2K {(secret := "planted-secret-" * 3)}')
+    # Only the scanner knows this secret: its own secret access key is always redacted.
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", secret)
+    monkeypatch.setenv("SECURITY_HUB", "true")
+    *_, email = scan(stack)
+    assert "No action is needed." not in email.splitlines()
+    assert ("\x1b" in email, '***"' in email) == (False, True)
+    assert secret not in repr((stack.messages, stack.objects[stack.get_key(HISTORY)]))
+
+
+@pytest.mark.parametrize(("release", "kinds"), [("", []), (None, ["drift"])])
+def test_finding_that_only_an_upgrade_rates_higher_is_not_alerted_again(
+    stack: WatchedStack, release: str | None, kinds: list[str]
+) -> None:
+    stack.scan()
+    history = json.loads(stack.objects[key := stack.get_key(HISTORY)])
+    (finding,) = history["findings"]
+    (value,), (sent,) = finding["revisions"]["values"], history["sent"]["alerts"].values()
+    finding["level"] = value["level"] = sent["level"] = "medium"
+    # No reminder is due yet for a medium finding, but one would be for a high one.
+    sent["at"] = value["seenAt"] = format_timestamp(datetime.now(UTC) - timedelta(days=3))
+    finding["release"] = finding["release"] if release is None else release
+    stack.objects[key] = json.dumps(history).encode()
+    assert [alert["kind"] for alert in stack.scan(only="Queue") + stack.scan() + stack.scan()] == kinds

@@ -1,0 +1,32 @@
+"""What people are told about a region whose event history exceeds the budget."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.integration.cli.commands.test_rule_file import run
+from tests.integration.notifications.test_fleet_alerts import Shops, fleet, new_fleet
+from tests.support.memory.memory_aws import ACCOUNT
+
+__all__ = ["fleet", "new_fleet"]
+
+
+def test_status_names_the_region_until_a_run_reads_it(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
+    call, warning = (
+        fleet.account.call,
+        f"us-east-1 logs for account {ACCOUNT}. Event history has more than 200",
+    )
+
+    def add_page(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        return call(operation, request) | ({"NextToken": "more"} if operation == "LookupEvents" else {})
+
+    with monkeypatch.context() as patch:
+        patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        patch.setattr(fleet.account, "call", add_page)
+        fleet.run()
+    assert warning in run("status").out
+    assert warning.encode() in fleet.account.objects["fleets/all/latest.html"]
+    fleet.run()
+    assert warning not in run("status").out

@@ -1,0 +1,105 @@
+"""Chat is recorded by revision, like the other routes."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from driftwarden.core.errors import PublishError
+from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
+from driftwarden.findings.sent import SentRecord
+from tests.integration.notifications.test_fleet_alerts import PUBLIC, RULE, Shops, fleet, new_fleet
+from tests.integration.notifications.test_fleet_problems import reject_topic
+from tests.support.memory.memory_fleet import Alert
+
+__all__ = ["fleet", "new_fleet"]
+
+
+def list_titles(alerts: list[Alert]) -> list[str]:
+    """Return the severity and kind of each chat message, except those about chat itself."""
+    titles = (alert["content"]["title"] for alert in alerts if alert["topic"] == "chat")
+    return [" ".join(title.split()[:2]) for title in titles if "[undelivered]" not in title]
+
+
+def count_pending_notices(fleet: Shops) -> int:
+    records = (json.loads(body) for key, body in fleet.account.objects.items() if key.startswith("rules/"))
+    return sum(len(record.get("pendingNotices", ())) for record in records)
+
+
+def test_new_channel_gets_no_old_alert_but_its_end(fleet: Shops) -> None:
+    fleet.edit("Shop0", VisibilityTimeout=5)
+    fleet.run()
+    fleet.connect_topics()
+    fleet.edit("Shop0", DelaySeconds=5)
+    chat, email = fleet.run()
+    assert chat["content"]["title"] == email["subject"]
+    fleet.deploy("Shop0")
+    assert list_titles(fleet.run()) == ["INFO [resolved]"]
+
+
+def test_edit_that_was_undone_during_an_outage_is_one_message(fleet: Shops) -> None:
+    fleet.connect_topics()
+    with reject_topic(fleet, "chat"):
+        fleet.edit("Shop0", Policy=PUBLIC)
+        fleet.run()
+        fleet.deploy("Shop0")
+        fleet.run()
+    alerts = fleet.run(is_scheduled=True) + fleet.run()
+    assert list_titles(alerts) == ["CRITICAL [ended]"]
+    assert {alert["topic"] for alert in alerts} == {"chat"}
+
+
+def test_failed_email_does_not_repeat_the_reminder_in_chat(fleet: Shops) -> None:
+    fleet.connect_topics()
+    fleet.edit("Shop0", Policy=PUBLIC)
+    fleet.run()
+    with reject_topic(fleet, "alerts"), pytest.raises(PublishError):
+        fleet.run(25)
+    assert [alert["topic"] for alert in fleet.run()] == ["chat", "alerts"]
+
+
+def test_missed_reminder_is_retried_and_the_next_is_on_time(fleet: Shops) -> None:
+    fleet.connect_topics()
+    fleet.subscribe("Shop0")
+    fleet.run()
+    with reject_topic(fleet, "chat"):
+        fleet.run(25)
+    for hours, topics in ((3, ["chat"]), (1, []), (20, ["chat", "alerts"])):
+        assert [alert["topic"] for alert in fleet.run(hours) if "[reminder]" in str(alert)] == topics
+
+
+@pytest.mark.parametrize(("hours", "titles"), [(1, ["CRITICAL [notice]"]), (25, [])])
+def test_notice_waits_a_day_for_chat(fleet: Shops, hours: int, titles: list[str]) -> None:
+    fleet.connect_topics()
+    fleet.account.objects["ignore.toml"] = RULE
+    with reject_topic(fleet, "chat"):
+        fleet.run()
+    assert count_pending_notices(fleet) == 1
+    assert list_titles(fleet.run(hours)) == titles
+    assert count_pending_notices(fleet) == 0
+
+
+def test_nothing_waits_for_chat_after_it_is_turned_off(fleet: Shops) -> None:
+    fleet.connect_topics()
+    fleet.account.objects["ignore.toml"] = RULE
+    with reject_topic(fleet, "chat"):
+        fleet.run()
+    del fleet.fields["connections"]["chatTopicArn"]
+    fleet.run()
+    assert count_pending_notices(fleet) == 0
+
+
+def test_first_channel_gets_what_nobody_has_received(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(INSTALLATION_ENV_VAR, Installation.TEMPLATE)
+    fleet.connect_topics()
+    fleet.account.empty_topics = {"chat", "alerts"}
+    fleet.edit("Shop0", VisibilityTimeout=5)
+    assert fleet.run() == []
+    fleet.account.empty_topics = {"alerts"}
+    assert list_titles(fleet.run() + fleet.run()) == ["MEDIUM [drift]"]
+
+
+def test_retry_lists_of_an_earlier_release_are_dropped() -> None:
+    sent = SentRecord.model_validate({"chatRetries": ["{}"], "chatOnly": ["a"], "later": 1})
+    assert sent.to_dict() == {"later": 1}

@@ -1,0 +1,312 @@
+"""Tests for the function that turns change events into scans."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import ANY, Mock
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+import process_change_events.routing
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
+from driftwarden.reports.storage.keys import build_resource_index_key
+from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
+from process_change_events.handler import handler
+from process_change_events.requests import MAX_WRITES_PER_SCAN
+from tests.support.paths import ROOT
+
+EVENTS = ROOT / "events"
+ACCOUNT = "123456789012"
+HOST = f"https://sqs.us-east-1.amazonaws.com/{ACCOUNT}"
+SCANNER = f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:Driftwarden-scanners-1-Scan"
+PIPELINE = f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"
+SECRET = "correct-horse/battery+staple"
+
+
+class ChangeEventHarness:
+    """Sets up watched stacks, invokes the handler and records the scans that it starts."""
+
+    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
+        self.started: list[tuple[str, dict[str, Any]]] = []
+        self.invoke_error_code = ""
+        self._environment = monkeypatch
+        real = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, parameters: Any) -> Any:
+            if operation != "Invoke":
+                return real(client, operation, parameters)
+            if self.invoke_error_code:
+                raise ClientError({"Error": {"Code": self.invoke_error_code, "Message": SECRET}}, operation)
+            assert parameters["InvocationType"] == "Event"
+            self.started.append((parameters["FunctionName"], json.loads(parameters["Payload"])))
+            return {"StatusCode": 202}
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+    def watch(self, *stacks: str, queues: tuple[str, ...] = ("orders", "retry")) -> None:
+        """Watch the stacks and store their resource indexes."""
+        self._environment.setenv("WATCHED_STACKS", json.dumps([f"/us-east-1/{name}" for name in stacks]))
+        for name in stacks:
+            ref = StackRef(name, "us-east-1")
+            records = {
+                queue.title(): ResourceState(
+                    logical_id=queue.title(),
+                    resource_type="AWS::SQS::Queue",
+                    physical_id=f"{HOST}/{queue}",
+                    properties={},
+                )
+                for queue in queues
+            }
+            origin = StateOrigin(bucket="state", key="k", etag="e")
+            state = StackState(ref=ref, version=8, records=records, origin=origin)
+            index = build_resource_index(state, account=ACCOUNT, scanner=f"{SCANNER}{name}")
+            self.harness.s3.put_object(
+                Bucket="reports", Key=build_resource_index_key(index.stack_id), Body=index.to_json_bytes()
+            )
+
+    def send(self, *messages: Any) -> dict[str, Any]:
+        """Invoke the handler with an SQS batch."""
+        records = [
+            {"messageId": str(n), "body": message if isinstance(message, str) else json.dumps(message)}
+            for n, message in enumerate(messages)
+        ]
+        context: Any = SimpleNamespace(
+            function_name="watcher",
+            memory_limit_in_mb=1024,
+            invoked_function_arn=f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:watcher",
+            aws_request_id="request-1",
+        )
+        return handler({"Records": records}, context)
+
+    def get_scanned_writes(self) -> list[dict[str, Any]]:
+        ((_, scan),) = self.started
+        entries: list[dict[str, Any]] = scan["touched"]
+        return entries
+
+
+@pytest.fixture
+def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
+    monkeypatch.setattr(process_change_events.routing, "_cache", {})
+    changes = ChangeEventHarness(harness, monkeypatch)
+    changes.watch("Shop")
+    return changes
+
+
+def make_write_event(
+    queue: str = "orders", at: str = "2026-03-01T10:00:00Z", **detail: Any
+) -> dict[str, Any]:
+    """Return the sample CloudTrail event for a queue."""
+    sample = (EVENTS / "change.json").read_text(encoding="utf-8")
+    event: dict[str, Any] = json.loads(sample.replace("111122223333", ACCOUNT))
+    event["detail"] |= {"requestParameters": {"queueUrl": f"{HOST}/{queue}"}, "eventTime": at, **detail}
+    return event
+
+
+def test_write_starts_scan_of_resource(changes: ChangeEventHarness) -> None:
+    assert changes.send(make_write_event()) == {"messages": 1, "scans": 1}
+    assert changes.started == [
+        (
+            f"{SCANNER}Shop",
+            {
+                "stack": "Shop",
+                "region": "us-east-1",
+                "postponed": 0,
+                "touched": [
+                    {"logicalId": "Orders", "at": "2026-03-01T10:00:00Z", "deployer": False, "event": ANY}
+                ],
+            },
+        )
+    ]
+
+
+def test_burst_is_merged_into_one_scan(changes: ChangeEventHarness) -> None:
+    burst = [
+        make_write_event(queue, f"2026-03-01T10:00:{second:02}Z")
+        for second in range(40)
+        for queue in ("orders", "retry")
+    ]
+    changes.send(*burst)
+    assert [(entry["logicalId"], entry["at"]) for entry in changes.get_scanned_writes()] == [
+        ("Orders", "2026-03-01T10:00:39Z"),
+        ("Retry", "2026-03-01T10:00:39Z"),
+    ]
+
+
+def test_batch_keeps_each_writer_within_the_payload_limit(changes: ChangeEventHarness) -> None:
+    users = [f"{number:064}" for number in range(2 * MAX_WRITES_PER_SCAN)]
+    changes.send(*(make_write_event(userIdentity={"userName": user}) for user in users))
+    scans = [scan for _, scan in changes.started]
+    assert sorted(write["event"]["person"] for scan in scans for write in scan["touched"]) == users
+    assert max(len(json.dumps(scan)) for scan in scans) < 256 * 1024
+
+
+def test_shared_resource_is_scanned_in_each_stack(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop", "Billing")
+    changes.send(make_write_event())
+    assert sorted(scan["stack"] for _, scan in changes.started) == ["Billing", "Shop"]
+
+
+def test_concurrent_scans_of_listed_stacks_divide_the_quota(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop", "Billing")
+    changes.send(make_write_event())
+    assert [scan["quotaShare"] for _, scan in changes.started] == [0.5, 0.5]
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        make_write_event("another"),
+        make_write_event(readOnly=True),
+        make_write_event(errorCode="AccessDenied"),
+        make_write_event(eventTime="yesterday"),
+        {"detail": None},
+        {"detail": "text"},
+        {"detail": {}},
+        {"postponed": "x"},
+        {"postponed": {"stack": "Unknown", "region": "us-east-1", "touched": []}},
+        "no JSON",
+        "[1]",
+        "{}",
+    ],
+    ids=str,
+)
+def test_irrelevant_message_starts_no_scan(changes: ChangeEventHarness, message: Any) -> None:
+    assert changes.send(message)["scans"] == 0
+
+
+def test_malformed_message_does_not_affect_batch(changes: ChangeEventHarness) -> None:
+    changes.send("no JSON", {"detail": 3}, make_write_event())
+    assert len(changes.started) == 1
+
+
+def test_a_stack_that_was_never_scanned_waits_for_its_schedule(
+    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    changes.harness.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
+    assert changes.send(make_write_event())["scans"] == 0
+    changes.watch("Shop")
+    assert changes.send(make_write_event())["scans"] == 1
+
+
+@pytest.mark.parametrize("body", [b"{broken", b"[]", b"{}"])
+def test_malformed_index_is_ignored(changes: ChangeEventHarness, body: bytes) -> None:
+    changes.harness.s3.put_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=body)
+    assert changes.send(make_write_event())["scans"] == 0
+
+
+def test_index_of_wrong_stack_is_ignored(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop", "Billing")
+    billing = changes.harness.body("names/123456789012/us-east-1/Billing.json")
+    changes.harness.s3.put_object(
+        Bucket="reports", Key="names/123456789012/us-east-1/Shop.json", Body=billing
+    )
+    changes.send(make_write_event())
+    assert [function for function, _ in changes.started] == [f"{SCANNER}Billing"]
+
+
+def test_deployment_is_flagged_and_own_revert_ignored(
+    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    writer = f"arn:aws:iam::{ACCOUNT}:role/Driftwarden-GateWriterRole-1X"
+    monkeypatch.setenv("DEPLOYERS", json.dumps([PIPELINE]))
+    monkeypatch.setenv("OWN_ROLES", json.dumps([writer]))
+    deploy = {"type": "AssumedRole", "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/run-7"}
+    revert = {"type": "AssumedRole", "sessionContext": {"sessionIssuer": {"arn": writer}}}
+    changes.send(
+        make_write_event("orders", userIdentity=deploy), make_write_event("retry", userIdentity=revert)
+    )
+    assert [(entry["logicalId"], entry["deployer"]) for entry in changes.get_scanned_writes()] == [
+        ("Orders", True)
+    ]
+
+
+def test_deployment_does_not_hide_manual_write(
+    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("DEPLOYERS", json.dumps([PIPELINE]))
+    deploy = {"type": "AssumedRole", "arn": f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/run-7"}
+    changes.send(make_write_event(), make_write_event(at="2026-03-01T10:05:00Z", userIdentity=deploy))
+    assert [entry["deployer"] for entry in changes.get_scanned_writes()] == [False, True]
+
+
+def test_postponed_scan_merges_with_new_writes(changes: ChangeEventHarness) -> None:
+    changes.send(make_write_event("orders"))
+    _, scan = changes.started.pop()
+    changes.send({"postponed": {**scan, "postponed": 3}}, make_write_event("retry"))
+    _, rescan = changes.started[0]
+    assert rescan["postponed"] == 3
+    assert [entry["logicalId"] for entry in rescan["touched"]] == ["Orders", "Retry"]
+
+
+def test_large_batch_is_split_into_scans(changes: ChangeEventHarness) -> None:
+    queues = tuple(f"queue{n}" for n in range(MAX_WRITES_PER_SCAN + 1))
+    changes.watch("Shop", queues=queues)
+    changes.send(*map(make_write_event, queues))
+    assert [len(scan["touched"]) for _, scan in changes.started] == [MAX_WRITES_PER_SCAN, 1]
+
+
+def test_invoke_failure_fails_batch(changes: ChangeEventHarness) -> None:
+    changes.invoke_error_code = "TooManyRequestsException"
+    with pytest.raises(DriftwardenError, match="may invoke"):
+        changes.send(make_write_event())
+
+
+def test_deleted_scanner_does_not_fail_batch(changes: ChangeEventHarness) -> None:
+    changes.invoke_error_code = "ResourceNotFoundException"
+    assert changes.send(make_write_event())["scans"] == 0
+
+
+def test_bucket_failure_fails_batch(changes: ChangeEventHarness) -> None:
+    changes.harness.s3.delete_object(Bucket="reports", Key="names/123456789012/us-east-1/Shop.json")
+    changes.harness.s3.delete_bucket(Bucket="reports")
+    with pytest.raises(DriftwardenError, match="ListObjectsV2"):
+        changes.send(make_write_event())
+
+
+def test_event_content_is_not_logged_and_only_the_caller_is_forwarded(changes: ChangeEventHarness) -> None:
+    changes.send(
+        make_write_event(requestParameters={"queueUrl": f"{HOST}/orders", "attributes": {"Policy": SECRET}})
+    )
+    output = changes.harness.log() + changes.harness.printed()
+    ((_, scan),) = changes.started
+    assert scan["touched"][0]["event"]["person"] == "ann@example.com"
+    assert "ann@example.com" not in output
+    for text in (SECRET, "198.51.100.7"):
+        assert text not in output + json.dumps(scan)
+
+
+def test_scanner_accepts_generated_event(
+    changes: ChangeEventHarness, stub_scan: Callable[..., None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHANGES_QUEUE", "changes")
+    stub_scan()
+    changes.send(make_write_event())
+    ((_, scan),) = changes.started
+    assert changes.harness.invoke(scan)["exitStatus"] == 0
+
+
+@pytest.mark.parametrize(
+    "body", ["hunter2", ["hunter2"], {"detail": "hunter2"}, {"postponed": "hunter2"}, {}]
+)
+def test_invalid_message_is_logged_without_its_body(
+    changes: ChangeEventHarness, monkeypatch: pytest.MonkeyPatch, body: Any
+) -> None:
+    logger = Mock()
+    monkeypatch.setattr("process_change_events.requests.logger", logger)
+    assert changes.send(body)["scans"] == 0
+    logger.warning.assert_called_once()
+    assert "hunter2" not in str(logger.mock_calls)
+
+
+def test_write_to_a_nested_stack_starts_its_scan(changes: ChangeEventHarness) -> None:
+    changes.watch("Shop~Data")
+    changes.watch("Shop", queues=())
+    changes.send(make_write_event())
+    assert [scan["stack"] for _, scan in changes.started] == ["Shop~Data"]

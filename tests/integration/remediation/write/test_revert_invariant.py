@@ -1,0 +1,238 @@
+"""For every writable type, a revert changes the selected plan entries and nothing else.
+
+Properties are generated from the registry schemas. AWS is replaced by a dictionary that overwrites whole
+top-level properties, as most update APIs do. The scan, planner and reverter are real.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+import random
+import re
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.elements import iter_differing_elements
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.model import LiveResource, Path, SourceKind
+from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.apply import worker
+from driftwarden.remediation.model.plan import PlanContent, PlanItem
+from driftwarden.remediation.write import desired
+from driftwarden.remediation.write.dry_run import DryRun, DryRunner
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.resources.schema import get_schema
+from driftwarden.scan.resource import jobs
+from driftwarden.scan.resource import scanner as resource
+from driftwarden.scan.sources import open_source
+from driftwarden.scan.stack import ScanSettings
+from tests.support.cloudformation.fake import FakeCloudFormation, use_physical_ids
+from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
+from tests.support.reverts.sandbox import BUCKET, KEY, REF, Sandbox
+
+WRITABLE = {
+    spec.name: sorted({path.partition(".")[0] for path, prop in spec.properties.items() if any(prop.writes)})
+    or sorted(spec.properties)
+    for spec in list_types()
+    if spec.writes
+}
+# Cloud Control writes the other properties. A single flag would be toggled back by an even number of edits.
+WRITABLE["AWS::CloudWatch::CompositeAlarm"] += ["AlarmDescription", "OKActions"]
+EXAMPLES = 16
+Location = tuple[str, Path]
+
+
+@pytest.fixture
+def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+    """Live properties by logical id."""
+    live: dict[str, Any] = {}
+
+    def write(update: UpdateContext) -> None:
+        name = update.record.logical_id
+        kept = {key: value for key, value in live[name].items() if key not in update.drifted}
+        live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
+
+    for module in (resource, worker):
+        monkeypatch.setattr(
+            module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
+        )
+    monkeypatch.setattr(jobs, "plan_batch_requests", lambda _: [])
+    monkeypatch.setattr(resource, "find_parent_type", lambda _: None)
+    monkeypatch.setattr(worker, "apply_update", write)
+    monkeypatch.setattr(DryRunner, "run", lambda *_: DryRun())  # Random values make no valid request.
+    return live
+
+
+def edit_randomly(properties: dict[str, Any], rng: random.Random) -> dict[str, Any]:
+    """Change, delete and add values."""
+    live = copy.deepcopy(properties)
+    for number in range(6):
+        if not (paths := list(iter_leaf_paths(live))):
+            break
+        *parents, key = rng.choice(paths)
+        node: Any = live
+        for parent in parents:
+            node = node[parent]
+        action = rng.choice(("change", "change", "delete", "add"))
+        if action == "delete" and len(node) > 1:
+            del node[key]
+        elif action == "add" and parents and isinstance(node, dict):
+            node[f"Added{number}"] = "manually"
+        else:
+            node[key] = edit_scalar(node[key])
+    return live
+
+
+def create_drifted_stack(
+    sandbox: Sandbox, cloud: dict[str, Any], type_name: str, names: list[str], rng: random.Random
+) -> None:
+    schema = get_schema(type_name)
+    assert schema is not None
+    rows = {}
+    for logical_id in (f"R{number}" for number in range(EXAMPLES)):
+        values = {
+            name: generate_value(schema.root.get_field(name), rng, 1)
+            for name in rng.sample(names, min(4, len(names)))
+        }
+        values = {name: value for name, value in values.items() if value is not None}
+        cloud[logical_id] = edit_randomly(values, rng)
+        if len(values) > 1 and rng.choice((True, False)):
+            values.popitem()  # The live value is now undeclared.
+        capture = rng.choice(({}, {"observedProperties": values}))
+        rows[logical_id] = {
+            "physicalId": logical_id,
+            "resourceType": type_name,
+            "properties": values,
+            **capture,
+        }
+    state = {"version": 8, "stackName": REF.name, "region": REF.region, "resources": rows}
+    sandbox.client("s3").put_object(Bucket=BUCKET, Key=KEY, Body=json.dumps(state))
+
+
+def ignore_randomly(sandbox: Sandbox, rng: random.Random) -> list[Location]:
+    drift: list[Location] = [(f.logical_id, f.path) for f in sandbox.scan().findings]
+    ignored = rng.sample(drift, len(drift) // 4)
+    rules = "".join(
+        f'[[ignore]]\nlogical_id = "{name}"\npath = {json.dumps(format_path(path))}\nreason = "intended"\n'
+        for name, path in ignored
+    )
+    sandbox.settings = ScanSettings(undeclared=rng.choice(("drift", "report")), ignore=parse_rules(rules))
+    return ignored
+
+
+def build_selector(locations: list[Location]) -> ResourceSelector | None:
+    paths = {name: tuple(path for other, path in locations if other == name) for name, _ in locations}
+    return ResourceSelector(paths=paths) if paths else None
+
+
+def contains(parent: Location, child: Location) -> bool:
+    return parent == (child[0], child[1][: len(parent[1])])
+
+
+def list_dependents(plan: PlanContent, selected: list[Location]) -> list[Location]:
+    """Return the values that the plan shows as changing with the selected items."""
+    items: list[tuple[str, PlanItem]] = [(s.logical_id, item) for s in plan.resources for item in s.changes]
+    items += [(entry.logical_id, item) for entry in plan.removals for item in entry.removable]
+    return [
+        (name, parse_path(dependent.path))
+        for name, item in items
+        if (name, item.path_segments) in selected
+        for dependent in item.dependents
+    ]
+
+
+def is_split_dependency(type_name: str, reason: str) -> bool:
+    """Whether a revert was refused because only one of two interdependent changes was selected."""
+    declaration = get_declaration(type_name)
+    dependent = {path for rule in declaration.dependencies for path in rule.paths} if declaration else set()
+    named = re.search(r"the update would also change (.+), which the selected", reason)
+    return named is not None and set(named[1].split(", ")) <= dependent
+
+
+def check_random_revert(
+    sandbox: Sandbox,
+    cloud: dict[str, Any],
+    type_name: str,
+    names: list[str],
+    cfn: FakeCloudFormation | None = None,
+) -> None:
+    rng = random.Random(type_name)  # noqa: S311
+    create_drifted_stack(sandbox, cloud, type_name, names, rng)
+    if cfn:
+        cfn.deploy_state(REF.name, sandbox.document["resources"])
+        sandbox.source = open_source(SourceKind.CLOUDFORMATION, sandbox.clients)
+    ignored = ignore_randomly(sandbox, rng)
+    plan = sandbox.plan()
+    changes: list[Location] = [
+        (step.logical_id, c.path_segments) for step in plan.resources for c in step.changes
+    ]
+    removals: list[Location] = [
+        (entry.logical_id, i.path_segments) for entry in plan.removals for i in entry.removable
+    ]
+    changes, removals = (rng.sample(entries, (len(entries) + 1) // 2) for entries in (changes, removals))
+    before = copy.deepcopy(cloud)
+
+    results = sandbox.create_reverter().revert(
+        plan, only=build_selector(changes), removals=build_selector(removals)
+    )
+
+    written = [
+        (name, path)
+        for name in cloud
+        for path in iter_differing_elements(type_name, before[name], cloud[name])
+    ]
+    selected = changes + removals
+    assert written, "the examples must exercise a write"
+    dependents = list_dependents(plan, selected)
+    written = [
+        w
+        for w in written
+        if any(contains(s, w) for s in selected) or not any(contains(d, w) for d in dependents)
+    ]
+    assert not [w for w in written if not any(contains(s, w) for s in selected)], "wrote unselected values"
+    assert not [w for w in written if any(contains(i, w) or contains(w, i) for i in ignored)], (
+        "wrote ignored values"
+    )
+    refused = {
+        r.logical_id
+        for r in results
+        if r.status != "reverted" and cloud[r.logical_id] == before[r.logical_id]
+    }
+    skipped = [s for s in selected if s[0] not in refused and not any(contains(s, w) for w in written)]
+    assert not skipped, "skipped selected values"
+    reasons = [r.reason for r in results if not is_split_dependency(type_name, r.reason)]
+    assert not [reason for reason in reasons if "the update would" in reason or "internal error" in reason]
+
+
+@pytest.mark.sweep(8)
+@pytest.mark.parametrize("type_name", sorted(WRITABLE))
+def test_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any], type_name: str) -> None:
+    check_random_revert(sandbox, cloud, type_name, WRITABLE[type_name])
+
+
+@pytest.mark.sweep(20)
+@pytest.mark.parametrize("type_name", sorted(WRITABLE))
+def test_revert_of_a_cloudformation_stack_writes_exactly_the_selection(
+    sandbox: Sandbox, cloud: dict[str, Any], type_name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    use_physical_ids(monkeypatch, "sdk")
+    check_random_revert(sandbox, cloud, type_name, WRITABLE[type_name], FakeCloudFormation(monkeypatch))
+
+
+def test_cloud_control_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any]) -> None:
+    check_random_revert(
+        sandbox, cloud, "AWS::Athena::WorkGroup", ["WorkGroupConfiguration", "Description", "Tags"]
+    )
+
+
+def test_check_fails_without_the_scope_limit(
+    sandbox: Sandbox, cloud: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(desired, "limit_to_paths", lambda _type, _live, merged, *_: merged)
+    monkeypatch.setattr(worker, "find_plan_mismatch", lambda *_: "")
+    with pytest.raises(AssertionError, match="wrote unselected values"):
+        check_random_revert(sandbox, cloud, "AWS::Lambda::Function", ["Environment"])

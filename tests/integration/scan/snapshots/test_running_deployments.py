@@ -1,0 +1,181 @@
+"""A running deployment does not turn a value that the last scan found correct into a finding."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from copy import deepcopy
+from typing import Any
+
+import pytest
+
+from tests.support.cloudformation.account import TRUST, Account
+from tests.support.cloudformation.fake import FakeStack
+
+Scanner = Callable[[], list[Any]]
+GROUP = "AWS::EC2::SecurityGroup"
+SECRET = "quince9lantern4maple"
+
+
+def start_update(
+    account: Account, resources: dict[str, Any], status: str = "UPDATE_IN_PROGRESS"
+) -> FakeStack:
+    """Start a deployment that has not reached any resource yet."""
+    rows = deepcopy(account.cfn.stacks["Shop"].rows)
+    stack = account.cfn.deploy("Shop", resources)
+    stack.rows = rows
+    stack.set_status(status)
+    return stack
+
+
+def list_critical(alerts: list[Any]) -> list[str]:
+    return [f["path"] for alert in alerts for f in alert["findings"] if f["severity"]["level"] == "critical"]
+
+
+class Bastion:
+    """A deployed security group with ports 22 and 443 open to the internet."""
+
+    def __init__(self, account: Account) -> None:
+        self._ec2 = account.client("ec2")
+        self.id = self._ec2.create_security_group(GroupName="bastion", Description="bastion")["GroupId"]
+        for port in (22, 443):
+            self.open(port)
+        account.cfn.deploy("Shop", self.declare(22, 443))
+
+    def open(self, port: int) -> None:
+        self._ec2.authorize_security_group_ingress(GroupId=self.id, **self._build_rule(port))
+
+    def declare(self, *ports: int) -> dict[str, Any]:
+        rules = list(map(self._build_rule, ports))
+        return {"Bastion": (GROUP, self.id, {"GroupDescription": "bastion", "SecurityGroupIngress": rules})}
+
+    def _build_rule(self, port: int) -> dict[str, Any]:
+        return {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": "0.0.0.0/0"}
+
+
+@pytest.fixture
+def bastion(account: Account, run_scanner: Scanner) -> Bastion:
+    group = Bastion(account)
+    assert run_scanner() == []
+    return group
+
+
+def test_port_that_is_being_closed_is_a_gap_but_an_opened_port_alerts(
+    account: Account, run_scanner: Scanner, bastion: Bastion
+) -> None:
+    start_update(account, bastion.declare(443))
+    assert run_scanner() == []
+    stored = account.read_bucket("reports")
+    assert ("found this value correct" in stored, "P-SG-ADMIN" in stored) == (True, False)
+    bastion.open(3389)
+    (path,) = list_critical(run_scanner())
+    assert "3389" in path
+
+
+def test_old_value_alerts_once_the_deployment_has_succeeded(
+    account: Account, run_scanner: Scanner, bastion: Bastion
+) -> None:
+    stack = start_update(account, bastion.declare(443))
+    run_scanner()
+    stack.set_status("UPDATE_COMPLETE")
+    assert len(list_critical(run_scanner())) == 1
+
+
+@pytest.mark.parametrize(
+    ("status", "alerts"), [("UPDATE_IN_PROGRESS", 1), ("UPDATE_ROLLBACK_IN_PROGRESS", 0)]
+)
+def test_old_value_of_an_updated_resource_is_an_edit_unless_it_was_rolled_back(
+    account: Account, run_scanner: Scanner, bastion: Bastion, status: str, alerts: int
+) -> None:
+    account.cfn.deploy("Shop", bastion.declare(443)).set_status(status)
+    assert len(list_critical(run_scanner())) == alerts
+
+
+def test_value_that_was_a_finding_stays_one(account: Account, run_scanner: Scanner, bastion: Bastion) -> None:
+    bastion.open(3389)
+    run_scanner()
+    start_update(account, bastion.declare(443))
+    run_scanner()
+    s3 = account.client("s3")
+    (latest,) = s3.list_objects_v2(Bucket="reports", Prefix="latest/")["Contents"]
+    (finding,) = json.load(s3.get_object(Bucket="reports", Key=latest["Key"])["Body"])["findings"]
+    assert "3389" in finding["path"]
+
+
+def test_trust_policy_that_is_being_narrowed_alerts_only_for_an_edit(
+    account: Account, run_scanner: Scanner
+) -> None:
+    def trust(*accounts: str) -> Any:
+        principal = {"AWS": [f"arn:aws:iam::{name}:root" for name in accounts]}
+        return TRUST | {
+            "Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": principal}]
+        }
+
+    def declare(*accounts: str) -> dict[str, Any]:
+        return {"Role": ("AWS::IAM::Role", "worker", {"AssumeRolePolicyDocument": trust(*accounts)})}
+
+    def scan(*accounts: str) -> list[str]:
+        document = json.dumps(trust(*accounts))
+        account.client("iam").update_assume_role_policy(RoleName="worker", PolicyDocument=document)
+        return list_critical(run_scanner())
+
+    own, vendor, attacker = "123456789012", "444455556666", "999900001111"
+    account.create_role()
+    account.cfn.deploy("Shop", declare(own, vendor))
+    assert scan(own, vendor) == []
+    start_update(account, declare(own))
+    assert (scan(vendor, own), len(scan(own, attacker))) == ([], 1)
+
+
+def test_child_that_is_being_removed_is_not_an_addition(account: Account, run_scanner: Scanner) -> None:
+    def set_policy(action: str) -> Any:
+        grant = {"Effect": "Allow", "Principal": "*", "Action": action, "Resource": "arn:aws:s3:::site/*"}
+        document = {"Version": "2012-10-17", "Statement": [grant]}
+        account.client("s3").put_bucket_policy(Bucket="site", Policy=json.dumps(document))
+        return document
+
+    account.client("s3").create_bucket(Bucket="site")
+    bucket: dict[str, Any] = {"Site": ("AWS::S3::Bucket", "site", {})}
+    policy = {"Bucket": "site", "PolicyDocument": set_policy("s3:GetObject")}
+    account.cfn.deploy("Shop", bucket | {"Policy": ("AWS::S3::BucketPolicy", "site", policy)})
+    assert run_scanner() == []
+    start_update(account, bucket)
+    assert run_scanner() == []
+    set_policy("s3:PutObject")
+    assert len(list_critical(run_scanner())) == 1
+
+
+def test_inline_policy_that_is_being_removed_alerts_only_on_another_role(
+    account: Account, run_scanner: Scanner
+) -> None:
+    iam, admin = account.client("iam"), {"Effect": "Allow", "Action": "*", "Resource": "*"}
+    document = {"Version": "2012-10-17", "Statement": [admin]}
+    roles: dict[str, Any] = {
+        name: ("AWS::IAM::Role", name, {"AssumeRolePolicyDocument": TRUST}) for name in "AB"
+    }
+    for name in roles:
+        iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(TRUST))
+    iam.put_role_policy(RoleName="A", PolicyName="admin", PolicyDocument=json.dumps(document))
+    policy = {"PolicyName": "admin", "Roles": ["A"], "PolicyDocument": document}
+    account.cfn.deploy("Shop", roles | {"Policy": ("AWS::IAM::Policy", "admin", policy)})
+    assert run_scanner() == []
+    start_update(account, roles)
+    assert run_scanner() == []
+    iam.put_role_policy(RoleName="B", PolicyName="admin", PolicyDocument=json.dumps(document))
+    assert list_critical(run_scanner()) == ["Policies.admin"]
+
+
+def test_secret_gets_no_digest(account: Account, run_scanner: Scanner) -> None:
+    def read_digests(password: str) -> Any:
+        account.set_variables(DB_PASSWORD=password)
+        stack.template["Resources"]["Worker"]["Properties"]["Environment"] = {
+            "Variables": {"DB_PASSWORD": password}
+        }
+        run_scanner()
+        s3 = account.client("s3")
+        key = s3.list_objects_v2(Bucket="reports", Prefix="snapshots/")["Contents"][0]["Key"]
+        snapshot = json.load(s3.get_object(Bucket="reports", Key=key)["Body"])
+        return snapshot["resources"]["Worker"]["correctValues"]
+
+    stack = account.deploy_function({}, {"DB_PASSWORD": SECRET})
+    assert read_digests(SECRET) == read_digests(f"{SECRET}2") != {}

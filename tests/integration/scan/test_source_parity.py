@@ -1,0 +1,166 @@
+"""Both sources find the same edits of undeclared fields, and are equally quiet about the same reads."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from copy import copy, deepcopy
+from functools import reduce
+from operator import getitem
+from pathlib import Path as FilePath
+from typing import Any
+
+import pytest
+
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef
+from driftwarden.resources.skipped import should_read
+from tests.support.paths import ROOT, SHARED
+from tests.support.scan.captures import SOURCES, WatchedResource
+
+CORPUS = SHARED / "corpus"
+needs_corpus = pytest.mark.skipif(not CORPUS.is_dir(), reason="the recorded cases are not available")
+
+MIN_FOUND_FOR_CDKD = {
+    "changed top": 296,
+    "changed nested": 232,
+    "changed in a list": 39,
+    "set top": 185,
+    "set nested": 96,
+    "set in a list": 42,
+}
+
+
+def load_cases(*files: FilePath) -> Iterator[dict[str, Any]]:
+    for file in files:
+        for case in map(json.loads, file.read_text().splitlines()):
+            if case.get("aws") and should_read(case["resourceType"]):
+                yield case
+
+
+def to_record(case: Mapping[str, Any], name: str) -> ResourceState:
+    return ResourceState(
+        logical_id=name,
+        resource_type=case["resourceType"],
+        physical_id=case.get("physicalId", ""),
+        properties=case.get("properties", {}),
+        attributes=case.get("attributes", {}),
+        provisioned_by=case.get("provisionedBy", "sdk"),
+    )
+
+
+def watch(source: str, case: Mapping[str, Any], live: Any) -> WatchedResource:
+    return WatchedResource(
+        source,
+        to_record(case, case.get("logicalId", "It")),
+        live,
+        siblings=[to_record(item, name) for name, item in (case.get("siblings") or {}).items()],
+        ref=StackRef(case.get("stack", ""), case.get("region", "")),
+        account=case.get("accountId"),
+    )
+
+
+def scan_quietly(case: Mapping[str, Any], live: Any) -> dict[str, WatchedResource]:
+    """Return the resource by source after its first scan, or nothing if that has a finding."""
+    resources = {source: watch(source, case, live) for source in SOURCES}
+    return {} if any(resource.scan() for resource in resources.values()) else resources
+
+
+def put(root: Any, path: Path, value: Any) -> Any:
+    root = deepcopy(root)
+    parent = reduce(getitem, path[:-1], root)
+    if value is ABSENT:
+        del parent[path[-1]]
+    else:
+        parent[path[-1]] = value
+    return root
+
+
+def change(value: Any) -> Any:
+    if isinstance(value, bool):
+        return not value
+    if not isinstance(value, str):
+        return value + 7
+    opposites = {"true": "false", "false": "true", "ENABLED": "DISABLED", "DISABLED": "ENABLED"}
+    return opposites.get(value, value + ("7" if value.isdigit() else "_X"))
+
+
+def iter_edits(prop: PropertyContext, declared: Any, live: Any, path: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the undeclared scalars to change, and the optional declared ones to set after the deployment."""
+    if isinstance(live, list) and isinstance(declared, list) and len(live) == len(declared) == 1:
+        if isinstance(live[0], dict):
+            yield from iter_edits(prop.element, declared[0], live[0], (*path, 0))
+        return
+    fields = declared if isinstance(declared, dict) else {}
+    for name, value in live.items() if isinstance(live, dict) else ():
+        child = prop.get_child(name)
+        if child.free or child.read_only or child.create_only or child.is_resource_tags or child.is_document:
+            continue
+        is_optional = not child.shape.required and child.get_default({}) is ABSENT
+        if isinstance(value, dict | list):
+            yield from iter_edits(child, fields.get(name), value, (*path, name))
+        elif value not in (None, "") and name not in fields:
+            yield "changed", (*path, name)
+        elif value is not False and value != "" and fields[name] == value and len(fields) > 1 and is_optional:
+            yield "set", (*path, name)
+
+
+def count_found(file: FilePath) -> dict[str, Counter[str]]:
+    """Make each edit once per type, after a quiet first scan. Count those found, by source and kind."""
+    found: dict[str, Counter[str]] = {source: Counter() for source in SOURCES}
+    seen = set()
+    for case in load_cases(file):
+        kind, declared, live = case["resourceType"], case["properties"], case["aws"]
+        edits = [e for e in iter_edits(get_root_context(kind), declared, live, ()) if (kind, e) not in seen]
+        scanned = scan_quietly(case, live) if edits else {}
+        for action, path in edits if scanned else ():
+            seen.add((kind, (action, path)))
+            if action == "set":
+                variant = case | {"properties": put(declared, path, ABSENT)}
+                resources, after = scan_quietly(variant, put(live, path, ABSENT)), live
+            else:
+                resources, after = scanned, put(live, path, change(reduce(getitem, path, live)))
+            place = "in a list" if 0 in path else "nested" if path[1:] else "top"
+            for source, resource in resources.items():
+                found[source][f"{action} {place}"] += bool(copy(resource).scan(after))
+    return found
+
+
+def list_rows_below_parity(found: Mapping[str, Counter[str]]) -> dict[str, tuple[int, int]]:
+    rows = {row: (found["cloudformation"][row], count) for row, count in found["cdkd"].items()}
+    return {row: counts for row, counts in rows.items() if counts[0] < 0.95 * counts[1]}
+
+
+@pytest.mark.slow
+def test_sources_find_the_same_edits() -> None:
+    found = count_found(ROOT / "tests" / "unit" / "compare" / "untouched.jsonl")
+    assert found["cdkd"].total() > 100
+    assert list_rows_below_parity(found) == {}
+
+
+@needs_corpus
+@pytest.mark.recorded
+@pytest.mark.slow
+def test_sources_find_the_same_edits_of_recorded_resources() -> None:
+    found = count_found(CORPUS / "readbacks.jsonl")
+    assert Counter(MIN_FOUND_FOR_CDKD) - found["cdkd"] == Counter()
+    assert list_rows_below_parity(found) == {}
+
+
+@needs_corpus
+@pytest.mark.recorded
+@pytest.mark.parametrize("source", SOURCES)
+def test_capture_adds_no_finding_for_changes_that_aws_makes(source: str) -> None:
+    """The cases have a read after the deployment and a later one, with no edit in between."""
+    files = [*CORPUS.glob("reported*.jsonl"), *CORPUS.glob("open/reported-*.jsonl")]
+    noisy, count = {}, 0
+    for case in load_cases(*files):
+        expected = case["expected"]
+        if case.get("observedProperties") and expected["outcome"] == "clean" and not expected.get("appeared"):
+            resource, count = watch(source, case, case["observedProperties"]), count + 1
+            resource.scan()
+            if added := set(resource.scan(case["aws"])) - set(watch(source, case, case["aws"]).scan()):
+                noisy[case["id"]] = added
+    assert count > 30
+    assert noisy == {}

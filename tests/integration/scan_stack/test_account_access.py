@@ -1,0 +1,114 @@
+"""Alerts for an account whose scan role cannot be assumed."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+from driftwarden.core.errors import DriftwardenError
+from tests.support.handlers.scanner import build_state_key
+
+ACCOUNT = "444455556666"
+ROLE = f"arn:aws:iam::{ACCOUNT}:role/driftwarden-reader"
+STACKS = ("Billing", "Shop", "Web")
+SECRET = "correct-horse/battery+staple"
+
+
+class MemberAccount:
+    """A member account with three empty stacks and a role that can be made to fail."""
+
+    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
+        self.role_denied = True
+        harness.s3.create_bucket(Bucket="state")
+        for stack in STACKS:
+            state = {"version": 8, "stackName": stack, "region": "us-east-1", "resources": {}, "outputs": {}}
+            harness.s3.put_object(Bucket="state", Key=build_state_key(stack), Body=json.dumps(state))
+        real = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
+            if operation == "AssumeRole" and self.role_denied:
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": f"no {SECRET}"}}, operation)
+            return real(client, operation, parameters)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+    def scan_all(self) -> list[dict[str, Any]]:
+        """Scan every stack and return the published alerts."""
+        for stack in STACKS:
+            event = {"stack": stack, "region": "us-east-1", "roleArn": ROLE, "stateBucket": "state"}
+            self.harness.invoke(event)
+        return [json.loads(alert["Message"]) for alert in self.harness.alerts()]
+
+
+@pytest.fixture
+def account(harness: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
+    monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
+    return MemberAccount(harness, monkeypatch)
+
+
+def test_alerts_once_on_failure_and_once_on_recovery(account: MemberAccount) -> None:
+    (failure,) = account.scan_all()
+    assert (failure["kind"], failure["account"], failure["change"]) == ("account", ACCOUNT, "new")
+    assert f"The role {ROLE} could not be assumed" in failure["problems"][0]["message"]
+    assert account.scan_all() == []
+    account.role_denied = False
+    (recovery,) = account.scan_all()
+    assert (recovery["kind"], recovery["change"]) == ("account", "resolved")
+    assert account.scan_all() == []
+
+
+def test_reports_failed_scans_and_emits_only_the_duration_metric(account: MemberAccount) -> None:
+    account.scan_all()
+    latest = account.harness.report(f"latest/{ACCOUNT}/us-east-1/Shop.json")
+    assert (latest["exitStatus"], latest["error"]["class"], "report" in latest) == (
+        1,
+        "RoleNotAssumed",
+        False,
+    )
+    metrics = account.harness.metrics()
+    assert {name for metric in metrics for name in metric if name.endswith(("Seconds", "Checked"))} == {
+        "ScanSeconds"
+    }
+    assert {metric["stack"] for metric in metrics} == {*STACKS}
+
+
+def test_failed_alert_is_retried_by_next_scan(
+    account: MemberAccount, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patched:
+        original = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
+            if operation == "Publish":
+                raise ClientError({"Error": {"Code": "AccessDenied", "Message": "not today"}}, operation)
+            return original(client, operation, parameters)
+
+        patched.setattr(BaseClient, "_make_api_call", call)
+        with pytest.raises(DriftwardenError, match=r"Publish to .* failed"):
+            account.scan_all()
+    assert [alert["kind"] for alert in account.scan_all()] == ["account"]
+
+
+def test_secret_in_error_is_redacted(account: MemberAccount) -> None:
+    alerts = account.scan_all()
+    harness = account.harness
+    everything = [json.dumps(alerts), *map(harness.body, harness.stored()), harness.log(), harness.printed()]
+    assert "could not be assumed" in everything[0]
+    assert "battery" not in "".join(everything)
+
+
+@pytest.mark.parametrize("role_denied", [True, False])
+def test_corrupt_record_is_reported_and_copied(account: MemberAccount, *, role_denied: bool) -> None:
+    account.scan_all()
+    (key,) = (key for key in account.harness.stored() if key.startswith("accounts/"))
+    account.harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
+    account.role_denied = role_denied
+    alerts = {alert["kind"]: alert for alert in account.scan_all()}
+    assert alerts.keys() == {"notice", *(["account"] if role_denied else [])}
+    (copy,) = (key for key in account.harness.stored() if "/replaced/" in key)
+    assert copy in alerts["notice"]["notices"][0]["message"]

@@ -1,0 +1,74 @@
+"""The modules that the scanner imports on a cold start."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from importlib import import_module
+from typing import Final
+
+import pytest
+from pydantic import BaseModel
+
+from tests.support.paths import ROOT
+
+FUNCTIONS = ROOT / "functions"
+
+EAGER_MODULES: Final = {
+    "botocore.session": "every scan calls AWS",
+    "driftwarden.compare": "every scan compares",
+    "driftwarden.reports.document": "every scan leaves a report",
+}
+LAZY_MODULES: Final = {
+    "driftwarden.notifications.alert.message": "most scans send no alert",
+    "driftwarden.cli": "the scanner does not use the CLI",
+    "driftwarden.notifications.dispatcher": "most stacks have no sinks",
+    "driftwarden.remediation.permissions.actions": "only assumed roles need a session policy",
+    "driftwarden.resources.services.s3": "service modules are imported on first use",
+    "driftwarden.reports.formats.csv": "one format is written",
+    "driftwarden.compare.severity.classify": "clean resources need no severity",
+    "driftwarden.scan.cloudtrail.change_events.resource_index": "most stacks are only scanned on a schedule",
+    "graphql": "few stacks have a GraphQL schema",
+    "jinja2": "the page is rendered after the scan",
+    "jsonata": "few resource types need their properties transformed",
+}
+
+
+@pytest.fixture(scope="module")
+def loaded_modules() -> frozenset[str]:
+    """Return the modules loaded by importing the handler in a new process."""
+    program = (
+        "import sys; before = set(sys.modules); import scan_stack.handler; print(*set(sys.modules) - before)"
+    )
+    environment = {**os.environ, "PYTHONPATH": str(FUNCTIONS), "AWS_DEFAULT_REGION": "us-east-1"}
+    process = subprocess.run(
+        [sys.executable, "-c", program], env=environment, capture_output=True, text=True, check=True
+    )
+    return frozenset(process.stdout.split())
+
+
+@pytest.mark.parametrize(("module", "reason"), EAGER_MODULES.items())
+def test_module_is_imported_eagerly(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
+    assert module in loaded_modules, reason
+
+
+@pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
+def test_module_is_imported_lazily(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
+    assert module not in loaded_modules, reason
+
+
+def test_models_avoid_string_annotations(loaded_modules: frozenset[str]) -> None:
+    import_module("scan_stack.handler")
+    packages = ("driftwarden.", "runtime.", "scan_stack.")
+    modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded_modules
+    project_modules = {name for name in modules if name.startswith(packages)}
+    assert "driftwarden.reports.document" in project_modules
+    assert [name for name in project_modules if "annotations" in vars(sys.modules[name])] == []
+
+
+def _iter_subclasses(parent: type[BaseModel]) -> Iterator[type[BaseModel]]:
+    for model in parent.__subclasses__():
+        yield model
+        yield from _iter_subclasses(model)

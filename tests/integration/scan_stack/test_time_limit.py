@@ -1,0 +1,50 @@
+"""Scans that cannot read every resource before the Lambda timeout."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import boto3
+import pytest
+
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.handlers.scanner import build_state_key
+
+EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}
+
+
+@pytest.fixture(autouse=True)
+def drifted_stack(harness: Any) -> None:
+    queue = harness.sqs.create_queue(QueueName="orders", Attributes={"DelaySeconds": "9"})["QueueUrl"]
+    topic = boto3.client("sns").create_topic(Name="orders", Attributes={"DisplayName": "edited"})["TopicArn"]
+    resources = {
+        "Queue": {"resourceType": "AWS::SQS::Queue", "physicalId": queue, "properties": {"DelaySeconds": 1}},
+        "Topic": {"resourceType": "AWS::SNS::Topic", "physicalId": topic, "properties": {"DisplayName": "a"}},
+    }
+    state = {"version": 8, "stackName": "Shop", "region": "us-east-1", "resources": resources}
+    harness.s3.create_bucket(Bucket="state")
+    harness.s3.put_object(Bucket="state", Key=build_state_key("Shop"), Body=json.dumps(state))
+
+
+def exhaust_sns_quota(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(RateLimiter, "reserve", lambda _, service, *__: 901 if service == "sns" else 0)
+
+
+def test_slow_scan_sends_partial_report(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    exhaust_sns_quota(monkeypatch)
+    response = harness.invoke(EVENT)
+    assert (response["summary"]["drifted"], response["summary"]["notCompared"]) == (1, 1)
+    (alert,) = harness.alerts()
+    assert "DelaySeconds" in alert["Message"]
+    assert "the scan reached its time limit" in alert["Message"]
+
+
+def test_finding_of_unread_resource_stays_open(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    harness.invoke(EVENT)
+    harness.alerts()
+    exhaust_sns_quota(monkeypatch)
+    harness.invoke(EVENT, request_id="slow")
+    (alert,) = harness.alerts()
+    assert "the scan reached its time limit" in alert["Message"]
+    assert "resolved" not in alert["Subject"].lower()

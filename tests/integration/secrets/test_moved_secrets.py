@@ -1,0 +1,231 @@
+"""A NoEcho value stays out of every output when it moves, and when the template no longer shows where it is.
+
+The names of the variables and the values do not look like credentials, so only their history identifies them.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from driftwarden.reports.formats import FORMATS
+from driftwarden.scan.snapshots.document import StackSnapshot
+from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids
+from tests.support.gate.step_functions import ACCOUNT
+from tests.support.leaks.canaries import make_canary
+from tests.support.leaks.harness import REGION, REPORTS_BUCKET, STACK, LeakHarness, build_client_error
+from tests.support.leaks.pattern_canaries import FUNCTION
+
+Check = Callable[[Mapping[str, str]], None]
+OLD, NEW = make_canary("old"), make_canary("new")
+HIDDEN = {"Ref": "Hidden"}
+SOURCE = ("--source", "cloudformation", "--control-bucket", REPORTS_BUCKET)
+SNAPSHOT = f"snapshots/{ACCOUNT}/{REGION}/cfn.{STACK}.json"
+
+
+def environment(**variables: Any) -> dict[str, Any]:
+    return {"Environment": {"Variables": variables}}
+
+
+def trust(operator: str, value: Any) -> dict[str, Any]:
+    statement = {"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "sts:AssumeRole"}
+    condition = {"Condition": {operator: {"sts:ExternalId": value}}}
+    return {"AssumeRolePolicyDocument": {"Statement": [statement | condition]}}
+
+
+class Shop:
+    """A stack with the functions Worker, which has a NoEcho variable, and Other."""
+
+    def __init__(self, harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.harness = harness
+        self.cloudformation = FakeCloudFormation(monkeypatch)
+        self.stack = self.deploy(UPSTREAM=HIDDEN, MODE="a")
+        self.edit("Worker", UPSTREAM=OLD, MODE="a")
+        self.edit("Other", MODE="a")
+
+    def deploy(self, **variables: Any) -> FakeStack:
+        return self.deploy_resources(
+            STACK, Worker=(FUNCTION, environment(**variables)), Other=(FUNCTION, environment(MODE="a"))
+        )
+
+    def deploy_resources(self, name: str, **resources: tuple[str, Any] | FakeStack) -> FakeStack:
+        rows = {
+            key: (NESTED, item.arn, {"Parameters": {"Hidden": HIDDEN}})
+            if isinstance(item, FakeStack)
+            else (item[0], key, item[1])
+            for key, item in resources.items()
+        }
+        return self.cloudformation.deploy(name, rows, parameters={"Hidden": "****"})
+
+    def edit(self, name: str, **variables: str) -> None:
+        self.harness.live[name] = environment(**variables)
+
+    def scan(self) -> dict[str, str]:
+        return self.harness.run_scanner(source="cloudformation")
+
+    def report(self, stack: str = STACK) -> dict[str, str]:
+        """Return the output of the CLI and then of the scanner. Both must have found a difference."""
+        outputs = {"drift": self.harness.run_cli("drift", stack, *SOURCE, "--json"), **self.scan()}
+        assert '"path"' in outputs["drift"], outputs["drift"]
+        return outputs
+
+
+@pytest.fixture
+def shop(harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> Shop:
+    use_physical_ids(monkeypatch, "cc-api")
+    monkeypatch.setenv("REVERTIBLE_STACKS", f'{{"{REGION}/cfn.{STACK}": {{}}}}')
+    monkeypatch.setenv("CONTROL_BUCKET", REPORTS_BUCKET)
+    return Shop(harness, monkeypatch)
+
+
+def test_replaced_secret_is_masked_in_every_output(
+    shop: Shop, assert_no_leaks: Check, tmp_path: Path
+) -> None:
+    shop.scan()
+    encoded = base64.b64encode(f"export UPSTREAM={OLD}".encode()).decode()
+    shop.edit("Worker", UPSTREAM=NEW, MODE=f"x{OLD}y", SCRIPT=encoded, **{f"WAS_{OLD}": "1"})
+    template = tmp_path / "template.json"
+    template.write_text(json.dumps(shop.stack.template).replace('"a"', '"b"'))
+    commands = [
+        *(("drift", STACK, "--format", name) for name in ("text", "json", *FORMATS)),
+        ("drift", STACK, "--revert", "--remove-undeclared", "--dry-run"),
+        ("drift", STACK, "--why", "Worker"),
+        ("explain", STACK, "Worker", "--verbose"),
+        ("read", STACK, "Worker"),
+        ("predeploy", str(template), STACK, "--format", "markdown"),
+    ]
+    outputs = {" ".join(command): shop.harness.run_cli(*command, *SOURCE) for command in commands}
+    assert [name for name, text in outputs.items() if "MODE" not in text] == []
+    outputs |= shop.scan()
+    for _, step in shop.harness.run_gate():
+        outputs |= step
+    assert '"results"' in outputs["execute: answer"]
+    outputs["accept"] = shop.harness.run_cli("drift", STACK, *SOURCE, "--accept", "--yes")
+    assert_no_leaks(outputs | shop.harness.read_new_objects())
+
+
+@pytest.mark.parametrize("is_scanned", [True, False])
+@pytest.mark.parametrize("status", ["UPDATE_IN_PROGRESS", "UPDATE_FAILED", "UPDATE_COMPLETE"])
+def test_secret_that_an_update_renames(
+    shop: Shop, assert_no_leaks: Check, status: str, *, is_scanned: bool
+) -> None:
+    if is_scanned:
+        shop.scan()
+    shop.deploy(PARTNER=HIDDEN, MODE="a").set_status(status)
+    assert_no_leaks(shop.report())
+
+
+def test_secret_that_an_update_no_longer_declares(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.scan()
+    shop.deploy(MODE="a")
+    assert_no_leaks(shop.report() | shop.report())
+
+
+def test_secret_of_a_resource_that_failed(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.scan()
+    shop.stack.rows["Worker"]["ResourceStatus"] = "UPDATE_FAILED"
+    shop.edit("Other", MODE=OLD)
+    assert_no_leaks(shop.report())
+
+
+@pytest.mark.parametrize("is_scanned", [True, False])
+@pytest.mark.parametrize(
+    ("owner", "reader"), [("Child", STACK), (STACK, f"{STACK}~Child"), ("Sibling", f"{STACK}~Child")]
+)
+def test_secret_of_a_related_stack(
+    shop: Shop, assert_no_leaks: Check, owner: str, reader: str, *, is_scanned: bool
+) -> None:
+    resources: dict[str, dict[str, Any]] = {STACK: {}, "Child": {}, "Sibling": {}}
+    resources[owner]["Worker"] = (FUNCTION, environment(UPSTREAM=HIDDEN, MODE="a"))
+    resources[reader.rpartition("~")[2]]["Other"] = (FUNCTION, environment(MODE="a"))
+    nested = {
+        name: shop.deploy_resources(f"{STACK}-{name}-1A", **resources[name]) for name in ("Child", "Sibling")
+    }
+    shop.deploy_resources(STACK, **resources[STACK], **nested)
+    if is_scanned:
+        shop.scan()
+        shop.edit("Worker", UPSTREAM=NEW, MODE="a")
+    shop.edit("Other", MODE=OLD)
+    assert_no_leaks(shop.report(reader))
+
+
+@pytest.mark.parametrize("status", ["UPDATE_IN_PROGRESS", "UPDATE_FAILED"])
+def test_secret_that_another_stack_is_deploying(shop: Shop, assert_no_leaks: Check, status: str) -> None:
+    def policy(value: Any) -> dict[str, Any]:
+        statement = {"Effect": "Allow", "Action": "s3:*", "Resource": "*"}
+        condition = {"Condition": {"StringEquals": {"aws:Referer": value}}}
+        return {"PolicyName": "vendor", "PolicyDocument": {"Statement": [statement | condition]}}
+
+    shop.deploy_resources(STACK, Role=("AWS::IAM::Role", {"Description": "a"}))
+    shop.harness.live["Role"] = {"Description": "b", "Policies": [policy(OLD)]}
+    other = shop.deploy_resources("Vendor", Grant=("AWS::IAM::Policy", policy(HIDDEN) | {"Roles": ["Role"]}))
+    other.set_status(status)
+    other.rows["Grant"]["ResourceStatus"] = status
+    assert_no_leaks(shop.report())
+
+
+@pytest.mark.parametrize(
+    "live",
+    [trust("StringLike", OLD), trust("StringEquals", OLD) | {"Description": f"sends {OLD}"}],
+    ids=["edited", "copied"],
+)
+def test_secret_in_a_policy(shop: Shop, assert_no_leaks: Check, live: dict[str, Any]) -> None:
+    shop.deploy_resources(
+        STACK, Role=("AWS::IAM::Role", trust("StringEquals", HIDDEN) | {"Description": "a"})
+    )
+    shop.harness.live["Role"] = {"Description": "a"} | live
+    assert_no_leaks(shop.report())
+
+
+@pytest.mark.parametrize("operation", ["Decrypt", "GetObject"])
+def test_secret_is_masked_without_the_hashes(shop: Shop, assert_no_leaks: Check, operation: str) -> None:
+    def fail(params: Mapping[str, Any]) -> None:
+        if params.get("Key", SNAPSHOT) == SNAPSHOT:
+            raise build_client_error("InvalidState", "no")
+
+    shop.scan()
+    # A key is recognized by its length, which only the snapshot has.
+    shop.edit("Worker", UPSTREAM=NEW, MODE=f"was {OLD}", **({OLD: "1"} if operation == "Decrypt" else {}))
+    shop.harness.faults[operation] = fail
+    outputs = {"drift": shop.harness.run_cli("drift", STACK, *SOURCE), **shop.scan()}
+    assert '"exitStatus": 1' in outputs["scan: answer"]
+    assert_no_leaks(outputs)
+
+
+def test_forged_snapshot_fetches_no_secret(shop: Shop, assert_no_leaks: Check) -> None:
+    shop.scan()
+    shop.harness.secrets["payroll"] = NEW
+    document = json.load(shop.harness.s3.get_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT)["Body"])
+    forged = {"Description": "{{resolve:secretsmanager:payroll}}"}
+    document["resources"]["Other"]["deployment"] |= {"observed": forged, "absorbedPaths": [["Description"]]}
+    body = StackSnapshot.model_validate(document).to_json_bytes()
+    shop.harness.s3.put_object(Bucket=REPORTS_BUCKET, Key=SNAPSHOT, Body=body)
+    output = shop.harness.run_cli("drift", STACK, *SOURCE, "--revert", "--yes")
+    assert_no_leaks({"revert": output, "requests": str(shop.harness.requests)})
+    assert not [name for name, _ in shop.harness.requests if "Secret" in name]
+
+
+def test_other_values_stay_readable_and_masked_ones_keep_their_severity(shop: Shop) -> None:
+    shop.scan()
+    shop.edit("Worker", UPSTREAM=NEW, MODE="blue-green-canary-2")
+    assert "blue-green-canary-2" in shop.report()["drift"]
+
+    shop.deploy_resources(STACK, Role=("AWS::IAM::Role", trust("StringEquals", HIDDEN)))
+    shop.harness.live["Role"] = trust("StringNotEquals", OLD)
+    report = json.loads(shop.harness.run_cli("drift", STACK, *SOURCE, "--format", "jsonl").splitlines()[0])
+    assert "critical" in str(report) or "high" in str(report)
+
+
+@pytest.mark.parametrize("secret", ["x7Kq2z", "swordfish"])
+def test_short_secret_is_masked_where_it_is_a_whole_value(shop: Shop, secret: str) -> None:
+    shop.edit("Worker", UPSTREAM=secret, MODE="a")
+    shop.scan()
+    shop.edit("Worker", UPSTREAM=NEW, MODE="a")
+    shop.edit("Other", MODE=secret)
+    outputs = shop.report() | shop.harness.read_new_objects()
+    assert [name for name, text in outputs.items() if secret in text] == []

@@ -1,0 +1,136 @@
+"""Helpers for testing finding history over a sequence of scans."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.model import NotComparedCause, Outcome, StateOrigin
+from driftwarden.findings.evidence import ScanEvidence
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.lifecycle import apply_scan
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.context import StoredReport
+from driftwarden.notifications.grouping import Message
+from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.recording import record_messages, record_updates
+from driftwarden.notifications.updates import list_updates
+from driftwarden.reports.document import ScanReport
+from tests.support.notifications.alerts import assume_ends, build_stack_document
+from tests.support.reports.builders import ScannedResource, make_resource
+
+Factory = Callable[..., Any]
+START = datetime(2026, 3, 1, tzinfo=UTC)
+HOUR = timedelta(hours=1)
+
+
+class ScanAlert:
+    """Whether a listed stack's scan has an alert, and the findings in it by the reason why it has them."""
+
+    def __init__(self, history: FindingHistory, report: ScanReport, messages: list[Message]) -> None:
+        self.is_alert_due = bool(messages)
+        message = messages[0] if messages else Message(Route.TOPIC, "", "reminder", [])
+        self.document = build_stack_document(history, message, StoredReport(report, None))
+        self.change = self.document.change
+        self.notices = self.document.notices
+        self._history = history
+        self._updates = sorted(message.updates, key=lambda update: update.cause.level.rank)
+        self.new = self._find("new")
+        self.changed = self._find("changed")
+        self.raised = self._find("raised")
+        self.reminders = self._find("open")
+        self.closed = tuple(history.findings_by_id[entry.id] for entry in self.document.closed)
+        self.unnotified = (*self.new, *self.changed, *self.raised)
+        self.listed = (*self.unnotified, *self.reminders)
+        self.unchanged = [entry for entry in self.document.findings if not entry.update]
+
+    def _find(self, change: str) -> tuple[TrackedFinding, ...]:
+        by_id = {finding.revisions.id: finding for finding in self._history.findings}
+        return tuple(by_id[update.id] for update in self._updates if update.change == change)
+
+
+@dataclass
+class ScanTimeline:
+    """Applies successive scans to one stack's finding history."""
+
+    document: Factory
+    history: FindingHistory
+    now: datetime = START
+
+    def scan(
+        self,
+        *findings: ScannedResource,
+        after: timedelta = HOUR,
+        alert_fails: bool = False,
+        scope: tuple[str, ...] = (),
+        **more: Any,
+    ) -> ScanAlert:
+        """Apply a scan, limited to `scope` if given, and return its alertable changes."""
+        self.now += after
+        etag = more.pop("etag", "e1")
+        origin = StateOrigin(bucket="state", key="k", etag=etag)
+        document: ScanReport = self.document(*findings, finished=self.now, origin=origin, **more)
+        if scope:
+            document = document.model_copy(update={"scanned_resources": list(scope)})
+        return self.apply(document, alert_fails=alert_fails)
+
+    def apply(self, document: ScanReport, *, alert_fails: bool = False) -> ScanAlert:
+        evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
+        history = apply_scan(self.history, evidence)
+        situation = Situation(now=now, is_run=not document.is_partial)
+        decision = decide(list_updates(history, now), history.sent, situation)
+        assert len(decision.messages) <= 1, "a listed stack has one alert for each scan"
+        alert = ScanAlert(history, document, decision.messages)
+        sent = [] if alert_fails else decision.messages
+        updates: list[tuple[Update, str]] = [
+            (update, message.grouping) for message in sent for update in message.updates
+        ]
+        updates += [(update, update.status.grouping) for update in decision.silent]
+        news = [pair for pair in updates if pair[0].change != "open"]
+        history = record_updates(history, news, {update.id for update in decision.held})
+        history = history.model_copy(
+            update={"sent": record_messages(history.sent, sent, decision.silent, now)}
+        )
+        self.history = FindingHistory.parse(history.to_json_bytes())
+        return alert
+
+    @property
+    def states(self) -> dict[str, str]:
+        return {
+            f"{finding.logical_id}.{finding.path}": finding.state.value for finding in self.history.findings
+        }
+
+
+def make_drifted(
+    name: str = "Queue", aws: Any = 60, path: str = "VisibilityTimeout", **more: Any
+) -> ScannedResource:
+    kind = more.pop("kind", "AWS::SQS::Queue")
+    change = Difference(path=parse_path(path), expected=30, live=aws)
+    return make_resource(
+        logical_id=name, resource_type=kind, outcome=Outcome.DRIFTED, changes=(change,), **more
+    )
+
+
+def make_critical(aws: Any = "NONE") -> ScannedResource:
+    return make_drifted("Url", aws, "AuthType", kind="AWS::Lambda::Url")
+
+
+def make_clean(name: str = "Queue", **more: Any) -> ScannedResource:
+    return make_resource(logical_id=name, resource_type="AWS::SQS::Queue", outcome=Outcome.CLEAN, **more)
+
+
+def make_unread(
+    name: str = "Queue", cause: NotComparedCause = NotComparedCause.READ_FAILED, **more: Any
+) -> ScannedResource:
+    return make_resource(
+        logical_id=name, resource_type="AWS::SQS::Queue", outcome=Outcome.NOT_COMPARED, cause=cause, **more
+    )
+
+
+def get_logical_ids(findings: Any) -> list[str]:
+    return [finding.logical_id for finding in findings]

@@ -1,0 +1,98 @@
+"""A fleet with the default settings, whose account logs whole CloudTrail records, 15 minutes late."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from importlib import import_module
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.timestamps import format_timestamp
+from process_change_events.handler import handler as process_changes
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_fleet import MemoryFleet
+from tests.support.memory.tool_estate import MemoryAccount
+from tests.support.scan.cloudtrail_records import Record
+
+HISTORY_DELAY = timedelta(minutes=15)
+_BATCH_WINDOW = timedelta(minutes=1)
+_PAGE_SIZE = 50
+_LAZY_CLOCK_USERS = ("resources.services.autoscaling.controllers", "state.cloudformation.catalog")
+"""The simulated clock reaches only the modules that are already imported."""
+
+
+class CloudTrailFleet(MemoryFleet):
+    """With change events, a write starts a scan after a minute, long before event history has it."""
+
+    def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch, *, has_events: bool) -> None:
+        for module in _LAZY_CLOCK_USERS:
+            import_module(f"driftwarden.{module}")
+        super().__init__(account, monkeypatch)
+        self._has_events = has_events
+        self._history: list[tuple[datetime, str]] = []
+        self._changes: list[tuple[datetime, str]] = []
+        self._scans: list[str] = []
+        self._call_account = account.call
+        monkeypatch.setattr(account, "call", self._call)
+        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        for name, value in {
+            "CONTROL_BUCKET": "control",
+            "SNAPSHOT_KEY_ARN": "key",
+            "REPORTS_BUCKET_OWNER": ACCOUNT,
+            "WATCHED_STACKS": "[]",
+            "WATCHED_FLEETS": '["all"]',
+            "SCAN_QUEUE": "scans",
+        }.items():
+            monkeypatch.setenv(name, value)
+        # An hourly schedule has a flexible window of 15 minutes.
+        self.fields["connections"] |= {"attribution": True, "scanIntervalMinutes": 75}
+        if not has_events:
+            monkeypatch.delenv("CHANGES_QUEUE")
+            del self.fields["connections"]["changesQueue"]
+
+    def log_write(self, record: Record) -> None:
+        """Log a write that has just happened."""
+        now = datetime.now(UTC).replace(microsecond=0)
+        record = {**record, "eventTime": format_timestamp(now)}
+        self._history.insert(0, (now, json.dumps(record)))
+        if self._has_events:
+            self._changes.append((now + _BATCH_WINDOW, json.dumps({"account": ACCOUNT, "detail": record})))
+
+    def wait_until(self, end: datetime) -> None:
+        """Advance the clock, and process change events and postponed scans as they become due."""
+        while self._changes and (due := min(self._changes)[0]) <= end:
+            self._advance(due)
+            batch = [{"body": body} for at, body in self._changes if at < due + _BATCH_WINDOW / 2]
+            self._changes = [(at, body) for at, body in self._changes if at >= due + _BATCH_WINDOW / 2]
+            process_changes({"Records": batch}, self.account._create_context())
+            while self._scans:
+                message = {"body": self._scans.pop(0)}
+                self.account.handlers.scan({"Records": [message]}, self.account._create_context())
+        self._advance(end)
+
+    def _advance(self, end: datetime) -> None:
+        self.wait(max((end - datetime.now(UTC)) / timedelta(hours=1), 0))
+
+    def _call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
+        response = self._call_account(operation, request)
+        if operation == "LookupEvents":
+            return self._look_up_events(request)
+        if operation == "SendMessage" and request["QueueUrl"] == "scans":
+            self._scans.append(request["MessageBody"])
+        if operation == "SendMessage" and request["QueueUrl"] == "changes":
+            due = datetime.now(UTC) + timedelta(seconds=request["DelaySeconds"]) + _BATCH_WINDOW
+            self._changes.append((due, request["MessageBody"]))
+        return response
+
+    def _look_up_events(self, request: dict[str, Any]) -> dict[str, Any]:
+        end = min(request["EndTime"], datetime.now(UTC) - HISTORY_DELAY)
+        events = [
+            {"CloudTrailEvent": text} for at, text in self._history if request["StartTime"] <= at <= end
+        ]
+        start = int(request.get("NextToken", 0))
+        page: dict[str, Any] = {"Events": events[start : start + _PAGE_SIZE]}
+        if start + _PAGE_SIZE < len(events):
+            page["NextToken"] = str(start + _PAGE_SIZE)
+        return page

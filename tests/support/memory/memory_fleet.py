@@ -1,0 +1,126 @@
+"""Runs a fleet over the in-memory account, on a clock that tests advance."""
+
+from __future__ import annotations
+
+import json
+import sys
+from datetime import UTC, datetime, timedelta, tzinfo
+from inspect import getsource
+from typing import Any, Self
+from uuid import uuid4
+
+import pytest
+
+from coordinate_fleet.handler import handler as coordinate
+from tests.support.memory.tool_estate import MemoryAccount
+
+PACKAGES = ("coordinate_fleet", "driftwarden", "scan_stack", "tests.integration", "tests.support")
+_BATCH_WINDOW = timedelta(seconds=30)
+Alert = dict[str, Any]
+"""The JSON body of an alert, with its `subject`, `text`, `attributes` and `topic`."""
+
+
+class _ClockType(type):
+    def __instancecheck__(cls, instance: object) -> bool:
+        return isinstance(instance, datetime)
+
+
+class MemoryFleet:
+    """A fleet with change events and a gate. `table` and `fields` change the events of its runs."""
+
+    def __init__(self, account: MemoryAccount, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.account = account
+        self.table: dict[str, Any] = {"name": "all", "source": "cloudformation", "regions": ["us-east-1"]}
+        self.fields: dict[str, Any] = {
+            "connections": {"changesQueue": "changes", "alertsQueue": "alerts", "hasGate": True}
+        }
+        self._alerts: list[Alert] = []
+        self._writes: list[tuple[datetime, dict[str, str]]] = []
+        self._queue: list[tuple[timedelta, str]] = []
+        self._offset = timedelta(0)
+        self._install_clock(monkeypatch)
+        call = account.call
+
+        def intercept(operation: str, request: dict[str, Any]) -> dict[str, Any]:
+            response = call(operation, request)
+            if operation == "LookupEvents":
+                return {"Events": [event for at, event in self._writes if at >= request["StartTime"]]}
+            if operation == "GetQueueUrl":
+                return {"QueueUrl": request["QueueName"]}
+            if operation == "SendMessage" and request["QueueUrl"] == "alerts":
+                delay = _BATCH_WINDOW + timedelta(seconds=request["DelaySeconds"])
+                self._queue.append((self._offset + delay, request["MessageBody"]))
+            if operation == "Publish":
+                self._alerts.append(_parse_alert(request))
+            return response
+
+        monkeypatch.setattr(account, "call", intercept)
+
+    def wait(self, hours: float) -> None:
+        """Advance the clock, and serve the alerts queue as its messages become due."""
+        end = self._offset + timedelta(hours=hours)
+        while self._queue and (due := min(self._queue)[0]) <= end:
+            batch = [{"body": body} for at, body in self._queue if at <= due + _BATCH_WINDOW]
+            self._queue = [(at, body) for at, body in self._queue if at > due + _BATCH_WINDOW]
+            self._offset = max(self._offset, due)
+            coordinate({"Records": batch}, self.account._create_context())
+        self._offset = end
+
+    def record_writes(self, **operations: str) -> None:
+        """Add a call to event history for each service, so that a scheduled run reads that service."""
+        now = datetime.now(UTC) + self._offset
+        for service, name in operations.items():
+            event = {"EventId": str(uuid4()), "EventSource": f"{service}.amazonaws.com", "EventName": name}
+            self._writes.append((now, event))
+
+    def receive_alerts(self) -> list[Alert]:
+        """Return the alerts since the last call."""
+        alerts, self._alerts = self._alerts, []
+        return alerts
+
+    def run(self, hours: float = 1, *, is_scheduled: bool = False) -> list[Alert]:
+        """Wait, run the fleet and return the alerts. Only a scheduled run skips stacks."""
+        self.wait(hours)
+        schedule = {"scheduledTime": "2026-01-01T00:00:00Z"} if is_scheduled else {}
+        self.account.run_fleet(fleet=self.table, executionInput=schedule, **self.fields)
+        return self.receive_alerts()
+
+    def send_event(self, stack: str, logical_id: str, seconds: float = 30) -> list[Alert]:
+        """Run the scan that a change event of a resource starts, wait, and return the alerts."""
+        self.wait(1 / 3600)
+        touched = [{"logicalId": logical_id, "at": (datetime.now(UTC) + self._offset).isoformat()}]
+        self.scan(stack, touched=touched)
+        self.wait(seconds / 3600)
+        return self.receive_alerts()
+
+    def scan(self, stack: str, **fields: Any) -> None:
+        """Send the fleet's request for a stack to the scanner, with more fields."""
+        request = {"fleet": "all", "stack": stack, "region": "us-east-1", "source": "cloudformation"}
+        self.account.handlers.scan(request | fields, self.account._create_context())
+
+    def _install_clock(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        fleet = self
+
+        class Clock(datetime, metaclass=_ClockType):
+            @classmethod
+            def now(cls, tz: tzinfo | None = None) -> Self:
+                return datetime.now(tz) + fleet._offset  # type: ignore[return-value]
+
+        for name, module in list(sys.modules.items()):
+            is_own = name != __name__ and name.startswith(PACKAGES)
+            if is_own and vars(module).get("datetime") is datetime and "datetime.now(" in getsource(module):
+                monkeypatch.setattr(module, "datetime", Clock)
+
+
+def _parse_alert(request: dict[str, Any]) -> Alert:
+    bodies, topic = json.loads(request["Message"]), request["TopicArn"].rpartition(":")[2]
+    if "MessageStructure" not in request:
+        return {**bodies, "topic": topic}
+    attributes = {name: value["StringValue"] for name, value in request["MessageAttributes"].items()}
+    delivery = {
+        "subject": request["Subject"],
+        "text": bodies["email"],
+        "attributes": attributes,
+        "topic": topic,
+    }
+    return {**json.loads(bodies["sqs"]), **delivery}

@@ -1,0 +1,159 @@
+"""Report factories, and a reports bucket and alerts topic in moto."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from datetime import UTC, datetime
+from types import SimpleNamespace
+from typing import Any, cast
+
+import boto3
+import pytest
+from botocore.exceptions import ClientError
+from moto import mock_aws
+
+from driftwarden.aws.clients import get_default_clients
+from driftwarden.core.difference import Difference
+from driftwarden.core.errors import PublishError
+from driftwarden.core.model import Outcome, StackRef
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import load_history
+from driftwarden.reports.builder import build_failure_report, build_scan_report
+from driftwarden.reports.document import ScanMetadata, ScanReport
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.secrets.redact import Redactor
+from runtime import function
+from scan_stack.comparison import Comparison
+from tests.support.findings.timelines import Factory, ScanTimeline
+from tests.support.notifications.alerts import assume_ends
+from tests.support.notifications.publishing import PublishResult, create_listed_context, publish_when_finished
+from tests.support.reports.builders import REF, ScannedResource, make_report, make_resource
+
+FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
+
+
+@pytest.fixture
+def redactor() -> Iterator[Redactor]:
+    """Return the redactor of the Lambda functions."""
+    yield function.redactor
+    function.redactor.clear()
+
+
+@pytest.fixture
+def finding() -> Callable[..., ScannedResource]:
+    def make(outcome: Outcome, logical_id: str = "Bucket", **more: Any) -> ScannedResource:
+        kind = more.pop("resource_type", "AWS::S3::Bucket")
+        return make_resource(logical_id=logical_id, resource_type=kind, outcome=outcome, **more)
+
+    return make
+
+
+@pytest.fixture
+def document(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(
+        *findings: ScannedResource, finished: datetime = FINISHED, ref: StackRef = REF, **more: Any
+    ) -> ScanReport:
+        report = make_report(*findings, ref=ref, redactor=redactor, **more)
+        return build_scan_report(report, scan=make_scan_metadata(), finished=finished, redactor=redactor)
+
+    return make
+
+
+@pytest.fixture
+def failure_report(redactor: Redactor) -> Callable[..., ScanReport]:
+    def make(error: Exception, *, finished: datetime = FINISHED, ref: StackRef = REF) -> ScanReport:
+        return build_failure_report(
+            ref, error, scan=make_scan_metadata(), finished=finished, redactor=redactor
+        )
+
+    return make
+
+
+def make_scan_metadata() -> ScanMetadata:
+    return ScanMetadata(
+        scan_id="scan-1", account="111122223333", started=datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
+    )
+
+
+@pytest.fixture
+def drifted(finding: Callable[..., ScannedResource]) -> ScannedResource:
+    return finding(
+        Outcome.DRIFTED,
+        changes=(
+            Difference(path=("VersioningConfiguration", "Status"), expected="Enabled", live="Suspended"),
+        ),
+    )
+
+
+@pytest.fixture
+def timeline(document: Factory) -> ScanTimeline:
+    return ScanTimeline(document, FindingHistory(stack="Shop", region="us-east-1"))
+
+
+@pytest.fixture
+def destinations(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
+    """Create a reports bucket, an alerts topic and a queue subscribed to it."""
+    for name in [name for name in os.environ if name.startswith("AWS_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "testing")
+    monkeypatch.setenv("AWS_DEFAULT_REGION", "us-east-1")
+    monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
+    with mock_aws():
+        s3, sns, sqs = (boto3.client(name, region_name="us-east-1") for name in ("s3", "sns", "sqs"))
+        s3.create_bucket(Bucket="reports")
+        topic = sns.create_topic(Name="alerts")["TopicArn"]
+        queue = sqs.create_queue(QueueName="inbox")["QueueUrl"]
+        arn = sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
+        sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=arn)
+        clients = get_default_clients()
+        yield SimpleNamespace(
+            s3=s3, sqs=sqs, queue=queue, topic=topic, clients=clients, bucket=ReportBucket(clients, "reports")
+        )
+
+
+@pytest.fixture
+def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
+    """Return a function that publishes a listed stack's report, with the inputs of `assume_ends`.
+
+    It also takes a replacement for `Attributor.attribute`, and fields of `ScannerSettings`.
+    """
+
+    def publish(document: ScanReport, attribute: Factory | None = None, **settings: Any) -> PublishResult:
+        inputs = None
+        with suppress(PublishError):
+            inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).record)
+        events = EventHistory(destinations.clients)
+        attributor = cast("Attributor", SimpleNamespace(events=events, attribute=attribute))
+        context = create_listed_context(document, destinations.topic, attribution=bool(attribute), **settings)
+        comparison = Comparison(document=document, owner=None, inputs=inputs, attributor=attributor)
+        return publish_when_finished(context, comparison)
+
+    return publish
+
+
+@pytest.fixture
+def fail_operation() -> Callable[..., Any]:
+    """Return a function that makes a client operation raise a `ClientError`."""
+
+    def make(
+        client: Any, operation: str, code: str, *, status: int = 403, when: Callable[..., bool] | None = None
+    ) -> None:
+        real = getattr(client, operation)
+
+        def call(**arguments: Any) -> Any:
+            if when is not None and not when(**arguments):
+                return real(**arguments)
+            response = {
+                "Error": {"Code": code, "Message": "not today"},
+                "ResponseMetadata": {"HTTPStatusCode": status},
+            }
+            raise ClientError(response, operation)
+
+        setattr(client, operation, call)
+
+    return make

@@ -1,0 +1,148 @@
+"""Fixtures that stub AWS responses for reader tests. A request without a stub fails the test."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Protocol
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError, ConnectionClosedError
+from botocore.validate import ParamValidator
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.model import LiveResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.scan.read.api import read_resource
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.cli.runner import use_fake_credentials
+
+REGION = "eu-central-1"
+
+
+class StubResponses(dict[str, Any]):
+    """Stubbed responses, keyed by `service:Operation`.
+
+    A value is a response, a list with one response per call, or a function of the request parameters.
+    Requests and top-level response fields are validated against the service model. `calls` logs requests.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.calls: list[tuple[str, dict[str, Any]]] = []
+
+    def add_error(self, operation: str, code: str, *, status: int = 400) -> None:
+        """Make the operation raise a ClientError with this code."""
+        self[operation] = ClientError(
+            {"Error": {"Code": code, "Message": "no"}, "ResponseMetadata": {"HTTPStatusCode": status}},
+            operation.partition(":")[2],
+        )
+
+    def add_connection_error(self, operation: str) -> None:
+        """Make the operation raise ConnectionClosedError."""
+        self[operation] = ConnectionClosedError(endpoint_url="https://example.invalid")
+
+    def get_requests(self, operation: str) -> list[dict[str, Any]]:
+        """Return the parameters of each request to the operation."""
+        return [params for name, params in self.calls if name == operation]
+
+    def respond(self, client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+        name = f"{client.meta.service_model.service_name}:{operation}"
+        model = client.meta.service_model.operation_model(operation)
+        if model.input_shape is not None:
+            report = ParamValidator().validate(params, model.input_shape)
+            assert not report.has_errors(), f"{name}: {report.generate_report()}"
+        self.calls.append((name, params))
+        assert name in self, f"no stubbed response for {name}"
+        result = self[name]
+        if isinstance(result, list):
+            count = len(self.get_requests(name))
+            assert count <= len(result), f"{name}: {count} calls, but {len(result)} stubbed responses"
+            result = result[count - 1]
+        if callable(result):
+            result = result(params)
+        if isinstance(result, Exception):
+            raise result
+        assert set(result) <= set(model.output_shape.members), f"unknown field for {name}: {sorted(result)}"
+        return {**result, "ResponseMetadata": {"HTTPStatusCode": 200}}
+
+
+@pytest.fixture
+def responses(monkeypatch: pytest.MonkeyPatch) -> StubResponses:
+    """Route all AWS calls to a table of stubs, and return it."""
+    use_fake_credentials(monkeypatch)
+    table = StubResponses()
+
+    def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
+        return table.respond(client, operation, params)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+    return table
+
+
+class ResourceReader(Protocol):
+    def __call__(
+        self,
+        resource_type: str,
+        physical_id: str,
+        properties: Mapping[str, Any] | None = None,
+        siblings: Mapping[str, ResourceState] | None = None,
+        captured: bool = True,
+    ) -> ReadResult: ...
+
+
+_CLIENTS = Clients(region=REGION)
+
+
+@pytest.fixture
+def read(responses: StubResponses) -> ResourceReader:
+    """Return a function that reads one resource in REGION.
+
+    Properties have the format of cdkd's observed properties, or of a template if `captured` is false.
+    """
+
+    def run(
+        resource_type: str,
+        physical_id: str,
+        properties: Mapping[str, Any] | None = None,
+        siblings: Mapping[str, ResourceState] | None = None,
+        captured: bool = True,
+    ) -> ReadResult:
+        record = make_record("Subject", resource_type, physical_id, properties)
+        record = replace(record, observed={} if captured else None)
+        access = ReadAccess(region=REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
+        return read_resource(record, access, {"Subject": record, **(siblings or {})})
+
+    return run
+
+
+def make_record(
+    logical_id: str,
+    resource_type: str,
+    physical_id: str,
+    properties: Mapping[str, Any] | None = None,
+    attributes: Mapping[str, Any] | None = None,
+    provisioned_by: str = "sdk",
+) -> ResourceState:
+    """Build the state of a resource."""
+    return ResourceState(
+        logical_id=logical_id,
+        resource_type=resource_type,
+        physical_id=physical_id,
+        properties=properties or {},
+        attributes=attributes or {},
+        provisioned_by=provisioned_by,
+    )
+
+
+def assert_live(result: ReadResult) -> dict[str, Any]:
+    """Assert that the read succeeded and return the properties."""
+    assert isinstance(result, LiveResource), result
+    return dict(result.properties)
+
+
+def assert_unreadable(result: ReadResult) -> ReadFailure:
+    """Assert that the read failed and return the failure."""
+    assert isinstance(result, ReadFailure), result
+    return result

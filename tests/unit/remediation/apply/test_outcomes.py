@@ -1,0 +1,146 @@
+"""Slow updates, and the steps that a revert needs to take effect."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.core.errors import UpdateFailed, UpdateInProgress
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.plan.items import _MaskedLookup
+from driftwarden.remediation.write import update as update_module
+from driftwarden.remediation.write.writes import apply_update
+from driftwarden.resources.registry import get_declaration, list_types
+from driftwarden.resources.services.rds.reboots import REBOOT as REBOOT_STEP
+from tests.unit.remediation.write.test_safety_rules import Stubs, UnsafeUpdate
+
+
+def make_record(kind: str, physical_id: str, **properties: Any) -> ResourceState:
+    return ResourceState(
+        logical_id=physical_id, resource_type=f"AWS::{kind}", physical_id=physical_id, properties=properties
+    )
+
+
+def make_context(*records: ResourceState) -> ComparisonContext:
+    return ComparisonContext(region="r", account_id=None, siblings={r.logical_id: r for r in records})
+
+
+@pytest.mark.parametrize(
+    ("more", "error"), [({}, UpdateInProgress), ({"CopyTagsToSnapshot": True}, UpdateFailed)]
+)
+def test_timeout_is_a_failure_only_if_a_request_is_left(
+    requests: Stubs, monkeypatch: pytest.MonkeyPatch, more: dict[str, Any], error: type[UpdateFailed]
+) -> None:
+    monkeypatch.setattr(update_module, "refresh_main_response", lambda _: None)
+    case = UnsafeUpdate(
+        "RDS::DBInstance", "", {"DBInstanceClass": "s", **more}, {"DBInstanceStatus": "modifying"}
+    )
+    with pytest.raises(UpdateFailed) as raised:
+        apply_update(case.build("sdk"))
+    assert (raised.type, len(requests[0])) == (error, 1)
+
+
+def test_running_cloud_control_request_is_in_progress(requests: Stubs) -> None:
+    running = {"ProgressEvent": {"OperationStatus": "IN_PROGRESS", "RequestToken": "t"}}
+    model = {"ResourceDescription": {"Properties": '{"DelaySeconds": 2}'}}
+    requests[1].update(UpdateResource=running, GetResourceRequestStatus=running, GetResource=model)
+    with pytest.raises(UpdateInProgress):
+        apply_update(
+            UnsafeUpdate("SQS::Queue", "", {"DelaySeconds": 1}, live={"DelaySeconds": 2}).build("cc-api")
+        )
+
+
+@pytest.mark.parametrize(
+    ("after", "is_contradicted"),
+    [(["old", "kept"], False), (["kept", "old", "new"], False), (["new"], True), (["kept", "other"], True)],
+)
+def test_list_between_its_old_and_new_value_is_no_contradiction(
+    monkeypatch: pytest.MonkeyPatch, after: list[str], is_contradicted: bool
+) -> None:
+    before, desired = ({"VPCSecurityGroups": ["kept", group]} for group in ("old", "new"))
+    record = make_record("RDS::DBInstance", "db", **desired)
+    monkeypatch.setattr("driftwarden.remediation.apply.verification.build_finding", lambda item, *_: item)
+    baseline: Any = SimpleNamespace(values=desired)
+    verifier = WriteVerifier(
+        record=replace(record, observed=desired),
+        baseline=baseline,
+        context=make_context(record),
+        before=before,
+        desired=desired,
+        drifted=frozenset({("VPCSecurityGroups",)}),
+        sent=frozenset(desired),
+        removed=frozenset(),
+    )
+    check = verifier.verify({"VPCSecurityGroups": after})
+    assert (bool(check.remaining), check.is_contradicted) == (True, is_contradicted)
+
+
+STACK = make_context(
+    make_record("ApiGateway::Stage", "prod", RestApiId="api"),
+    make_record("ApiGateway::Stage", "other", RestApiId="other"),
+    make_record("ApiGatewayV2::Stage", "$default", ApiId="auto", AutoDeploy=True),
+    make_record("ApiGatewayV2::Stage", "$live", ApiId="manual"),
+    make_record("RDS::DBCluster", "main", DBClusterParameterGroupName="Tuned"),
+    make_record("RDS::DBInstance", "writer", DBClusterIdentifier="main"),
+)
+DEPLOY = "apigateway create-deployment --rest-api-id api --stage-name prod"
+NEW_TASKS = "ecs update-service --cluster shop --service web --force-new-deployment"
+SERVICE = "arn:aws:ecs:r:123456789012:service/shop/web"
+REBOOT = "rds reboot-db-instance --db-instance-identifier"
+
+
+@pytest.mark.parametrize(
+    ("record", "name", "command"),
+    [
+        (make_record("ApiGateway::Method", "api|path|GET"), "AuthorizationType", DEPLOY),
+        (make_record("ApiGateway::RestApi", "api"), "Methods", DEPLOY),
+        (make_record("ApiGateway::RestApi", "api"), "Tags", ""),
+        (make_record("ApiGatewayV2::Route", "route", ApiId="auto"), "AuthorizationType", ""),
+        (
+            make_record("ApiGatewayV2::Route", "route", ApiId="manual"),
+            "AuthorizationType",
+            "apigatewayv2 create-deployment --api-id manual --stage-name '$live'",
+        ),
+        *(
+            (make_record("ECS::Service", physical_id), "EnableExecuteCommand", NEW_TASKS)
+            for physical_id in (SERVICE, f"{SERVICE}|shop", "shop|web")
+        ),
+        (make_record("ECS::Service", SERVICE), "DesiredCount", ""),
+        (make_record("RDS::DBClusterParameterGroup", "tuned"), "Parameters", f"{REBOOT} writer"),
+        (make_record("RDS::DBParameterGroup", "unused"), "Parameters", f"{REBOOT} DB_INSTANCE"),
+        (
+            make_record("AutoScaling::AutoScalingGroup", "web"),
+            "LaunchTemplate",
+            "autoscaling start-instance-refresh --auto-scaling-group-name web",
+        ),
+    ],
+)
+def test_follow_up_names_the_command(record: ResourceState, name: str, command: str) -> None:
+    declaration = get_declaration(record.resource_type)
+    assert declaration
+    assert declaration.follow_up
+    steps = declaration.follow_up.list_steps(name, record, STACK, "r")
+    assert [step.partition(": aws ")[2] for step in steps] == ([f"{command} --region r"] if command else [])
+
+
+def test_every_follow_up_gives_a_command_without_related_resources() -> None:
+    for spec in list_types():
+        if spec.follow_up:
+            record = make_record(spec.name.removeprefix("AWS::"), "id")
+            name = next(iter(spec.follow_up.only), "Any")
+            assert spec.follow_up.list_steps(name, record, STACK, "r"), spec.name
+
+
+def test_follow_up_hides_a_name_that_was_built_from_a_secret() -> None:
+    reference = "{{resolve:secretsmanager:name}}"
+    group = make_record("RDS::DBParameterGroup", "tuned")
+    user = make_record(
+        "RDS::DBInstance", "planted", DBInstanceIdentifier=reference, DBParameterGroupName="tuned"
+    )
+    (step,) = REBOOT_STEP.list_steps("Parameters", group, _MaskedLookup(make_context(group, user)), "r")
+    assert "--db-instance-identifier '***'" in step

@@ -1,0 +1,96 @@
+"""Check for every reader that a field which was really removed is not blamed on botocore or on the reader."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from botocore.client import BaseClient
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, LiveResource, Path, ResourceState
+from driftwarden.resources.registry import list_types
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.engine import read_declared_type, read_property
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
+from driftwarden.scan.read.unread_fields import drop_unread_fields
+from scripts.generate.stub_reads import NESTED_TYPES, build_physical_id, build_properties, deny_only
+from tests.support.cli.runner import use_fake_credentials
+
+CLIENTS = Clients(region="eu-central-1")
+
+UNREALISTIC_REMOVALS = {
+    "AWS::ApiGateway::Stage": "a generated method setting has only its key",
+    "AWS::EC2::VPC": "AWS omits the exclusions of an encryption control only when its mode changes",
+    "AWS::Lambda::EventSourceMapping": "a generated endpoint has a type that does not exist",
+    "AWS::S3::Bucket": "a generated lifecycle rule has the same prefix again in its filter",
+    "AWS::S3Express::DirectoryBucket": "a generated response has fields of other kinds of bucket",
+}
+"""Types for which `drop_unread_fields` takes a removal for an unread field."""
+
+
+def remove_each_field(node: Any, seen: set[tuple[str, ...]]) -> Iterator[None]:
+    """Remove one field at a time, yield, and put it back. Repeated structures are skipped."""
+    if isinstance(node, list):
+        for item in node:
+            yield from remove_each_field(item, seen)
+    elif isinstance(node, dict) and (names := tuple(node)) not in seen:
+        seen.add(names)
+        for name in names:
+            value = node.pop(name)
+            yield
+            node[name] = value
+            yield from remove_each_field(value, seen)
+
+
+def read_properties(context: ReadContext) -> dict[str, Any]:
+    values = {
+        name: read_property(name, prop, context) for name, prop in context.spec.readable_properties.items()
+    }
+    return {name: value for name, value in values.items() if value is not ABSENT}
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [spec for spec in list_types() if spec.calls and spec.name not in NESTED_TYPES],
+    ids=lambda spec: spec.name,
+)
+def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:
+    use_fake_credentials(monkeypatch)
+    monkeypatch.setattr(BaseClient, "_make_api_call", deny_only("", build_physical_id(spec), []))
+    record = ResourceState(
+        logical_id="Subject",
+        resource_type=spec.name,
+        physical_id=build_physical_id(spec),
+        properties=build_properties(spec.name),
+        observed={},
+    )
+    access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+    context = ReadContext(spec, record, access, {})
+    assert isinstance(read_declared_type(context), LiveResource)
+    expected = {
+        name: deepcopy(value) if isinstance(value, dict | list) else value
+        for name, value in read_properties(context).items()
+    }
+    changes = [Difference(path=(name,), expected=value, live=ABSENT) for name, value in expected.items()]
+
+    context.record = replace(record, observed=expected)
+    hidden: set[Path] = set()
+
+    for _ in remove_each_field([*context.responses.values()], set()):
+        try:
+            live = read_properties(context)
+        except (AttributeError, LookupError, TypeError):
+            continue  # AWS always returns this field.
+        fill_unmodeled_fields(context, expected, live, changes)
+        kept, gaps = drop_unread_fields(context, live)
+        hidden.update(gap.path for gap in gaps if kept.observed == live)
+
+    assert not context.unmodeled_paths
+    assert bool(hidden) == (spec.name in UNREALISTIC_REMOVALS), hidden
