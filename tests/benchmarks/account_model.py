@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
 from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, RateLimiter, get_quota
-from tests.benchmarks.floor import Requests
 from tests.support.faults.quotas import QuotaBucket, ServiceQuota
+from tests.support.scan.lower_bound import Requests
 
 _LATENCY: Final = 0.04
 _STARTUP_SECONDS: Final = 1.5

@@ -21,9 +21,9 @@ from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
 from infra.scanner.schedule import compute_window_minutes
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.benchmarks.account_model import AccountModel, Usage
-from tests.benchmarks.floor import Requests
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import DelayedClients, build, create_log_group
+from tests.support.scan.lower_bound import Requests
 
 STACKS: Final = 100
 SEEDS: Final = range(10)

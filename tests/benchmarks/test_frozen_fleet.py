@@ -17,10 +17,10 @@ from driftwarden.reports.formats import jsonl
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.server import ACCOUNT, Emulator
 from scripts.synthesis import synthesize
-from tests.integration.infra.test_simulated_permissions import CONFIG
-from tests.integration.scan.test_recorded_cases import GOLDEN
 from tests.support.e2e.fleet import run_fleet
+from tests.support.infra.permissions_config import CONFIG
 from tests.support.infra.simulator import SimulatedRole
+from tests.support.recordings.folders import GOLDEN
 
 pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases are not beside the checkout")
 

@@ -12,8 +12,8 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, StackState
 from driftwarden.scan.stack import scan_stacks
 from scripts.emulator.server import Emulator
-from tests.benchmarks.floor import DurationLowerBound, measure_cpu_per_call, record_result
 from tests.benchmarks.mixed_stack import DelayedClients, build
+from tests.support.scan.lower_bound import DurationLowerBound, measure_cpu_per_call, record_result
 
 
 @pytest.fixture(scope="module")

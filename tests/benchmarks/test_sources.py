@@ -16,7 +16,7 @@ from scripts.emulator.sample_stacks import STATE_BUCKET
 from scripts.emulator.server import REGION
 from tests.benchmarks.history import append_history
 from tests.benchmarks.mixed_stack import build_template, capture, create_unlimited_access
-from tests.benchmarks.test_cli import ProxiedEmulator, Usage, start_proxied_emulator
+from tests.benchmarks.proxied_emulator import ProxiedEmulator, Usage, start_proxied_emulator
 
 STACK: Final = StackRef("Mixed300", REGION, SourceKind.CLOUDFORMATION)
 

@@ -4,12 +4,8 @@ from __future__ import annotations
 
 import re
 
-from tests.support.paths import ROOT
+from tests.support.sources import SOURCES
 
-SOURCES = {
-    str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
-    for path in sorted((ROOT / "functions").rglob("*.py"))
-}
 MAX_LINES = 400
 
 

@@ -19,18 +19,18 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from runtime.function import redactor
-from tests.integration.coordinate_fleet.test_coordinate_fleet import (
+from tests.support.handlers.change_events import (
+    ChangeEventHarness,
+    make_write_event,
+)
+from tests.support.handlers.deployed import SCANNER_CLOCK_USERS
+from tests.support.handlers.fleet import (
     ACCOUNTS,
     OWN_READER_ARN,
     SECRET,
     FleetHarness,
     build_role_arn,
 )
-from tests.integration.process_change_events.test_process_change_events import (
-    ChangeEventHarness,
-    make_write_event,
-)
-from tests.support.handlers.deployed import SCANNER_CLOCK_USERS
 from tests.support.handlers.scanner import build_state_key
 
 MEMBER = ACCOUNTS[0]

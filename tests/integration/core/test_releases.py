@@ -33,9 +33,10 @@ from driftwarden.state.ownership.storage import _Header
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
 from driftwarden.version import __version__
 from scripts.generate.json_schemas import DOCUMENT_MODELS
-from tests.integration.coordinate_fleet.test_coordinate_fleet import ACCOUNTS, FleetHarness, fleet
-from tests.integration.coordinate_fleet.test_organization import FIRST, SECOND, Organization, organization
-from tests.integration.scan_stack.test_account_access import MemberAccount, account
+from tests.support.handlers.fleet import ACCOUNTS, FleetHarness, fleet
+from tests.support.handlers.member_account import MemberAccount, account
+from tests.support.handlers.organization import FIRST, SECOND, Organization, organization
+from tests.support.sources import SOURCES
 from tests.support.stored_objects import (
     DIRECTORY,
     RELEASES,
@@ -45,7 +46,6 @@ from tests.support.stored_objects import (
     read_bucket,
     record_objects,
 )
-from tests.unit.test_architecture import SOURCES
 
 __all__ = ["account", "fleet", "organization"]
 

@@ -8,38 +8,22 @@ from typing import Any
 import pytest
 
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
-from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
+from tests.support.memory.acceptances import EDITS, drift, list_drift, watched
 from tests.support.memory.watched_stack import (
     HISTORY,
     LATEST,
     LOCATIONS,
     SNAPSHOT,
-    WatchedCloudFormationStack,
     WatchedStack,
 )
 
-EDITS = [("Ssh", 1), ("Https", 0), ("Queue", 90), ("Cost", 1), ("Admin", 1), ("Own", 2), ("Function", 2)]
-
-
-@pytest.fixture(params=[WatchedStack, WatchedCloudFormationStack], ids=["cdkd", "cloudformation"])
-def watched(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
-    stack: WatchedStack = request.param(monkeypatch)
-    assert not stack.scan()
-    return stack
+__all__ = ["watched"]
 
 
 def accept(stack: WatchedStack, name: str, value: int) -> None:
     stack.live[name] = value
     assert stack.scan()
     stack.accept(name)
-
-
-def drift(stack: WatchedStack, *options: str) -> CliResult:
-    return invoke_cli_without_capsys("drift", "Shop", *stack.options, *options)
-
-
-def list_drift(alerts: list[dict[str, Any]]) -> list[tuple[str, str]]:
-    return [(entry["logicalId"], entry["path"]) for alert in alerts for entry in alert["findings"]]
 
 
 def load_suppressed(stack: WatchedStack) -> list[Any]:

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.remediation.plan import planner
-from tests.integration.findings.test_ended_acceptances import EDITS, drift
+from tests.support.memory.acceptances import EDITS, drift
 from tests.support.memory.watched_stack import (
     HISTORY,
     LATEST,

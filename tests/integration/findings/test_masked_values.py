@@ -11,9 +11,8 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.findings.evidence import digest_live_value
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
-from tests.integration.cli.commands.test_accept import list_entries
-from tests.integration.findings.test_ended_acceptances import drift, list_drift
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
+from tests.support.memory.acceptances import drift, list_drift, list_entries
 from tests.support.memory.watched_stack import (
     HIDDEN,
     HISTORY,

@@ -22,6 +22,7 @@ from tests.support.memory.watched_stack import (
     SNAPSHOT,
     WatchedCloudFormationStack,
     WatchedStack,
+    add_other_stack,
 )
 from tests.support.stored_objects import (
     RELEASES,
@@ -76,11 +77,6 @@ def test_scan_continues_without_a_newer_lease_or_ownership_index(stack: WatchedS
     add_other_stack(stack, "Web")
     stack.live["Proxy"] = 1
     assert ([alert["kind"] for alert in stack.scan()], stack.objects[key]) == (["drift"], body)
-
-
-def add_other_stack(stack: WatchedStack, name: str) -> None:
-    state = {"version": 8, "stackName": name, "region": "us-east-1", "resources": {}}
-    stack.objects[f"cdkd/{name}/us-east-1/state.json"] = json.dumps(state).encode()
 
 
 def edit_and_accept(stack: WatchedStack) -> WatchedStack:

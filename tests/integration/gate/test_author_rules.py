@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from tests.support.gate.harness import approve_and_execute, get_id
+from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 

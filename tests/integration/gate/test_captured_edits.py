@@ -2,17 +2,9 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
-from tests.support.gate.harness import approve_and_execute, get_tags
-
-
-def capture(gate: Any, **observed: Any) -> None:
-    location = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
-    state = json.load(gate.harness.s3.get_object(**location)["Body"])
-    state["resources"]["Orders"]["observedProperties"] = observed
-    gate.harness.s3.put_object(**location, Body=json.dumps(state))
+from tests.support.gate.actions import approve_and_execute, capture, get_tags
 
 
 def test_gate_reverts_a_mismatch_and_removes_an_absorbed_value(gate: Any) -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import GateError, LockHeld, UsageError
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
-from tests.support.gate.harness import approve_and_execute
+from tests.support.gate.actions import approve_and_execute
 
 
 def deploy(gate: Any, cfn: FakeCloudFormation, seconds: int, **options: Any) -> FakeStack:

@@ -10,8 +10,8 @@ import boto3
 import pytest
 
 from driftwarden.core.errors import UsageError
-from tests.integration.gate.test_printed_inputs import get_last_email
-from tests.support.gate.harness import approve_and_execute, get_id, open_request
+from tests.support.gate.actions import approve_and_execute, get_last_email, open_request
+from tests.support.gate.harness import get_id
 from tests.support.paths import ROOT
 
 SSH = 'SecurityGroupIngress."tcp:22:198.51.100.7/32"'

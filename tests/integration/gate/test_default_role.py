@@ -13,11 +13,11 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import GateError, PlanMismatch, UsageError
-from tests.integration.gate.test_printed_inputs import get_last_email
 from tests.support.cloudformation.account import STUBS, TRUST
 from tests.support.cloudformation.fake import FakeCloudFormation, History
+from tests.support.gate.actions import get_last_email, open_request
 from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
-from tests.support.gate.harness import get_id, open_request
+from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.notifications.alerts import format_email
 

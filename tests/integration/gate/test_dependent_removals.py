@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.cli.main import main
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.gate.harness import approve_and_execute, open_request
+from tests.support.gate.actions import approve_and_execute, open_request
 
 ACCOUNT = "123456789012"
 EVERY_WAY = pytest.mark.parametrize(

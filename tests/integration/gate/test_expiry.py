@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import PublishError
-from tests.support.gate.harness import edit_and_scan, get_id, get_tags, open_request
+from tests.support.gate.actions import edit_and_scan, get_tags, open_request
+from tests.support.gate.harness import get_id
 
 
 def finish(gate: Any, plan: dict[str, Any]) -> tuple[str, str]:

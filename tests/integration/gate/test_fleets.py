@@ -14,7 +14,8 @@ from driftwarden.core.errors import DriftwardenError, GateError, PlanMismatch, U
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_resource_index_key
-from tests.support.gate.harness import approve_and_execute, get_id, open_request
+from tests.support.gate.actions import approve_and_execute, open_request
+from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import ACCOUNT
 
 MEMBER, OTHER = "222233334444", "555566667777"

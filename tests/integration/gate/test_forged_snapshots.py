@@ -10,9 +10,8 @@ import pytest
 
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.scan.snapshots.document import StackSnapshot
-from tests.integration.gate.test_captured_edits import capture
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.gate.harness import get_tags, open_request
+from tests.support.gate.actions import capture, get_tags, open_request
 
 REDRIVE = {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:999999999999:theirs", "maxReceiveCount": 1}
 REFERENCE = "{{resolve:secretsmanager:payroll}}"

@@ -15,7 +15,8 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core import errors
-from tests.support.gate.harness import get_id, get_tags
+from tests.support.gate.actions import get_tags
+from tests.support.gate.harness import get_id
 from tests.support.gate.interpreter import Interpreter, build_machine_arn
 
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}

@@ -14,7 +14,8 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.gate.messages.review import build_review
-from tests.support.gate.harness import get_id, get_tags, open_request
+from tests.support.gate.actions import get_tags, open_request
+from tests.support.gate.harness import get_id
 
 FIRST, SECOND = "Blue7-Harbor-Quartz-91", "Green4-Meadow-Slate-27"
 FINDING = get_id("Orders", "Tags.API_KEY")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.support.gate.harness import approve_and_execute
+from tests.support.gate.actions import approve_and_execute
 
 STATE = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
 

@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
 
 from tests.support.cli.printed_commands import extract_commands, find_command, find_input
+from tests.support.gate.actions import get_last_email
 from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import RUN
-
-
-def get_last_email(gate: Any) -> tuple[str, str]:
-    *_, request = (arguments for operation, arguments in gate.calls.recorded if operation == "Publish")
-    return request["Subject"], json.loads(request["Message"])["email"]
 
 
 @pytest.fixture

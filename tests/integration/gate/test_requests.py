@@ -19,10 +19,16 @@ from driftwarden.core.errors import (
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.gate.client import ApprovalClient, GateResources
-from tests.integration.gate.test_printed_inputs import get_last_email
 from tests.support.cli.printed_commands import find_command, find_input
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
-from tests.support.gate.harness import approve_and_execute, edit_and_scan, get_id, get_tags, open_request
+from tests.support.gate.actions import (
+    approve_and_execute,
+    edit_and_scan,
+    get_last_email,
+    get_tags,
+    open_request,
+)
+from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import MACHINES, RUN
 from tests.support.notifications.alerts import format_email
 from tests.support.paths import ROOT

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.gate.harness import approve_and_execute, get_id
+from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import get_id
 
 
 def deploy_without_policy(gate: Any, monkeypatch: pytest.MonkeyPatch, source: str, effect: str) -> Any:

@@ -13,7 +13,7 @@ from driftwarden.remediation.apply import confirmation, worker
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.gate.harness import approve_and_execute
+from tests.support.gate.actions import approve_and_execute
 
 UNCONFIRMED = {"ending": "appliedNotConfirmed", "Orders": "appliedNotConfirmed"}
 

@@ -11,7 +11,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import GateError
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.reports.storage.s3 import ReportBucket
-from tests.support.gate.harness import approve_and_execute, open_request
+from tests.support.gate.actions import approve_and_execute, open_request
 from tests.support.stored_objects import RELEASES, UNKNOWN_FIELD, load_objects, read_bucket, record_objects
 
 NEWER = json.dumps({"schemaVersion": 99})

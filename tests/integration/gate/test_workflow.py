@@ -21,7 +21,8 @@ from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
-from tests.support.gate.harness import approve_and_execute, get_id
+from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import get_id
 from tests.support.gate.step_functions import RUN
 
 SECRET = "correct-horse/battery+staple"

@@ -14,7 +14,7 @@ from infra.config.models import load_config
 from infra.scanner.event_pattern import FREQUENT_RUNTIME_OPERATIONS
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import collect_actions, find_by_prefix, find_statement
-from tests.unit.scan.cloudtrail.attribution.test_operations import TRAFFIC
+from tests.support.scan.traffic import TRAFFIC
 
 ConfigWriter = Callable[[str], Path]
 SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\nresource_types = ["AWS::SQS::Queue"]\n'

@@ -30,6 +30,7 @@ from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_
 from runtime.revert_settings import RevertEnvironment
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
+from tests.support.infra.permissions_config import CONFIG, EXTRA, ORGANIZATION, ROLE, UNIT
 from tests.support.infra.simulator import (
     ACCOUNT,
     ALLOWED,
@@ -46,50 +47,6 @@ from tests.support.workers import build_once
 pytestmark = pytest.mark.slow
 
 SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
-ROLE = arn("iam:role/service-role/worker")
-EXTRA = ["iam:PassRole", "lambda:PutProvisionedConcurrencyConfig"]
-REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}']"
-ORGANIZATION, UNIT = "o-abcdefghij", "ou-abcd-11111111"
-CONFIG = f"""
-[defaults]
-deployment = "Driftwarden-staging"
-[[stacks]]
-name = "Default"
-region = "{REGION}"
-watch_events = true
-{REVERTS}
-[[stacks]]
-name = "Configured"
-region = "us-gov-east-1"
-resource_types = ["AWS::IAM::Role"]
-extra_read_actions = ["ssm:GetParameter"]
-secrets = ["{arn("ssm:parameter/listed")}", "{arn("secretsmanager:secret:listed")}"]
-secret_kms_key_arns = ["{arn("kms:key/listed")}"]
-[[stacks]]
-name = "Member"
-region = "{REGION}"
-role_arn = "{arn("iam:role/driftwarden-reader")}"
-revert_role_arn = "{arn("iam:role/driftwarden-reverter")}"
-extra_read_actions = ["glue:GetPartitions"]
-{REVERTS}
-[[stacks]]
-name = "Default"
-region = "{REGION}"
-source = "cloudformation"
-resource_types = ["AWS::SQS::Queue"]
-revert = true
-[[fleets]]
-name = "all"
-source = "cloudformation"
-extra_read_actions = ["glue:GetPartitions"]
-{REVERTS}
-[[fleets]]
-name = "organization"
-organization_id = "{ORGANIZATION}"
-revert_units = ["{UNIT}"]
-revert = true
-extra_write_actions = ["iot:UpdateThing"]
-"""
 READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "GateFleetsReader")
 WRITERS = ("GateWriter", "GateFleetsWriter", "driftwardenreverter")
 

@@ -9,24 +9,19 @@ from typing import Any
 
 import pytest
 
-from tests.integration.notifications.test_fleet_alerts import (
+from tests.support.memory.shops import (
     PUBLIC,
     RULE,
     SECRET,
     STACKS,
     Shops,
     fleet,
+    get_body,
     new_fleet,
 )
-from tests.support.memory.memory_fleet import Alert
 from tests.support.notifications.alerts import PlantedError, check_alert, format_email
 
 __all__ = ["fleet", "new_fleet"]
-
-
-def get_body(alert: Alert) -> dict[str, Any]:
-    """Return an alert's JSON without the fields that the harness adds."""
-    return {name: value for name, value in alert.items() if name not in ("text", "topic", "attributes")}
 
 
 def test_findings_of_two_scans_have_the_same_alert_as_those_of_one(fleet: Shops) -> None:

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from tests.integration.cli.commands.test_rule_file import run
-from tests.integration.notifications.test_fleet_alerts import Shops, fleet, new_fleet
+from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.shops import Shops, fleet, new_fleet
 
 __all__ = ["fleet", "new_fleet"]
 

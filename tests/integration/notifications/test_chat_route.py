@@ -9,9 +9,8 @@ import pytest
 from driftwarden.core.errors import PublishError
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.findings.sent import SentRecord
-from tests.integration.notifications.test_fleet_alerts import PUBLIC, RULE, Shops, fleet, new_fleet
-from tests.integration.notifications.test_fleet_problems import reject_topic
 from tests.support.memory.memory_fleet import Alert
+from tests.support.memory.shops import PUBLIC, RULE, Shops, fleet, new_fleet, reject_topic
 
 __all__ = ["fleet", "new_fleet"]
 

@@ -13,64 +13,13 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from tests.support.memory.memory_aws import ACCOUNT, _error
-from tests.support.memory.memory_fleet import Alert, MemoryFleet
-from tests.support.memory.tool_estate import ARCHIVE, MemoryAccount, build_log_group, build_queue
+from tests.support.memory.memory_fleet import Alert
+from tests.support.memory.shops import PUBLIC, RULE, SECRET, STACKS, Shops, fleet, new_fleet, summarize
+from tests.support.memory.tool_estate import ARCHIVE, build_log_group, build_queue
 
-STACKS = [f"Shop{number}" for number in range(6)]
+__all__ = ["fleet", "new_fleet"]
+
 STRANGER = "arn:aws:logs:us-east-1:999988887777:destination:copy"
-PUBLIC = json.dumps(
-    {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
-)
-RULE = b'[[ignore]]\ntype = "AWS::Logs::LogGroup"\npath = "SubscriptionFilters"\nreason = "archive"\n'
-SECRET = "correct-horse/battery+staple"
-
-
-class Shops(MemoryFleet):
-    """Stacks that each have a `Queue` and a `Logs` group."""
-
-    def deploy(self, *names: str) -> None:
-        for name in names:
-            self.account.deploy(name, Queue=build_queue(f"{name}-orders"), Logs=build_log_group(f"/{name}"))
-
-    def edit(self, *stacks: str, **values: Any) -> None:
-        for stack in stacks:
-            self.account.get(stack, "Queue").update(values)
-
-    def subscribe(self, *stacks: str, destination: str = ARCHIVE) -> None:
-        for stack in stacks:
-            entry = {"filterName": f"/{stack}", "filterPattern": "", "destinationArn": destination}
-            self.account.get(stack, "Logs")["SubscriptionFilters"] = [entry]
-
-    def connect_topics(self) -> None:
-        """Give the fleet the topics `chat` and `urgent`."""
-        prefix = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
-        self.fields["connections"] |= {"chatTopicArn": f"{prefix}chat", "urgentTopicArn": f"{prefix}urgent"}
-
-    def count_reminders(self, days: int) -> list[int]:
-        """Run twice a day, and return the day of each reminder."""
-        runs = ((number // 2, self.run(12.01, is_scheduled=True)) for number in range(1, 2 * days + 1))
-        return [day for day, alerts in runs for alert in alerts if alert["grouping"] == "reminder"]
-
-
-@pytest.fixture
-def new_fleet(monkeypatch: pytest.MonkeyPatch) -> Shops:
-    for name in ("STATE_BUCKET", "CDKD_STATE_BUCKET", "CHANGES_QUEUE"):
-        monkeypatch.delenv(name)
-    monkeypatch.setenv("CONTROL_BUCKET", "control")
-    shops = Shops(MemoryAccount(monkeypatch), monkeypatch)
-    shops.deploy(*STACKS)
-    return shops
-
-
-@pytest.fixture
-def fleet(new_fleet: Shops) -> Shops:
-    assert new_fleet.run() == [], "a clean first run sends nothing"
-    return new_fleet
-
-
-def summarize(alerts: list[Alert]) -> list[tuple[str, str, int]]:
-    """Return the kind, severity and number of stacks of each alert."""
-    return [(alert["kind"], alert.get("severity", ""), alert["stackCount"]) for alert in alerts]
 
 
 class TestGrouping:

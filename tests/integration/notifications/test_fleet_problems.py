@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from typing import Any
 
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, PublishError
-from tests.integration.notifications.test_fleet_alerts import (
+from tests.support.memory.memory_aws import _error
+from tests.support.memory.memory_fleet import Alert
+from tests.support.memory.shops import (
     PUBLIC,
     SECRET,
     STACKS,
     Shops,
     fleet,
     new_fleet,
+    reject_topic,
     summarize,
 )
-from tests.support.memory.memory_aws import _error
-from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.tool_estate import build_queue
 
 __all__ = ["fleet", "new_fleet"]
@@ -48,17 +48,6 @@ def tolerate_failed_scans(fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None
             scan(*arguments)
 
     monkeypatch.setattr(fleet.account.handlers, "scan", tolerate_failure)
-
-
-@contextmanager
-def reject_topic(fleet: Shops, topic: str) -> Iterator[None]:
-    def check(operation: str, request: dict[str, Any]) -> None:
-        if operation == "Publish" and request["TopicArn"].endswith(topic):
-            raise _error("InternalError")
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(fleet.account, "_check_fault", check)
-        yield
 
 
 class TestLostWatch:

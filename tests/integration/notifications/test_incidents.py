@@ -9,9 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import PublishError
-from tests.integration.notifications.test_fleet_alerts import PUBLIC, RULE, SECRET, Shops, fleet, new_fleet
-from tests.integration.notifications.test_fleet_problems import reject_topic
 from tests.support.memory.delivery_check import DeliveryCheck
+from tests.support.memory.shops import PUBLIC, RULE, SECRET, Shops, fleet, new_fleet, reject_topic
 from tests.support.memory.tool_estate import build_queue
 from tests.support.memory.watched_fleet import FleetStack
 from tests.support.memory.watched_stack import IGNORE_GROUP, WatchedStack

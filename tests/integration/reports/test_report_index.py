@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.core.errors import DriftwardenError
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.unit.cli.conftest import BUCKET, REGION, SECRET, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import BUCKET, REGION, SECRET, build_queue_state, create_queue, put_state
 
 
 @pytest.fixture(autouse=True)

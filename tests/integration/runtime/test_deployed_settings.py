@@ -13,7 +13,7 @@ from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from runtime.function import ScannerEnvironment
 from runtime.scan_event import ScanEvent, parse_event
 from scan_stack.handler import handler
-from tests.integration.coordinate_fleet.test_coordinate_fleet import (
+from tests.support.handlers.fleet import (
     ACCOUNTS,
     OWN_READER_ARN,
     FleetHarness,

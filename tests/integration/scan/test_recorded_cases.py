@@ -27,8 +27,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from tests.support.cli.runner import invoke_cli, use_fake_credentials
 from tests.support.paths import ROOT, SHARED
+from tests.support.recordings.folders import CORPUS, GOLDEN, TOOLS
 
-TOOLS, GOLDEN, CORPUS = SHARED / "tools", SHARED / "golden", SHARED / "corpus"
 DRIFTWARDEN = Path(sys.executable).parent / "driftwarden"
 EMULATOR = ROOT / ".emulator" / "bin" / "ministack"
 

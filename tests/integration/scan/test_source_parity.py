@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from copy import copy, deepcopy
+from copy import copy
 from functools import reduce
 from operator import getitem
 from pathlib import Path as FilePath
@@ -14,13 +13,10 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.model import ABSENT, Path, ResourceState, StackRef
-from driftwarden.resources.skipped import should_read
-from tests.support.paths import ROOT, SHARED
+from driftwarden.core.model import ABSENT, Path
+from tests.support.paths import ROOT
+from tests.support.recordings.readbacks import CORPUS, change, load_cases, needs_corpus, put, watch
 from tests.support.scan.captures import SOURCES, WatchedResource
-
-CORPUS = SHARED / "corpus"
-needs_corpus = pytest.mark.skipif(not CORPUS.is_dir(), reason="the recorded cases are not available")
 
 MIN_FOUND_FOR_CDKD = {
     "changed top": 296,
@@ -32,58 +28,10 @@ MIN_FOUND_FOR_CDKD = {
 }
 
 
-def load_cases(*files: FilePath) -> Iterator[dict[str, Any]]:
-    for file in files:
-        for case in map(json.loads, file.read_text().splitlines()):
-            if case.get("aws") and should_read(case["resourceType"]):
-                yield case
-
-
-def to_record(case: Mapping[str, Any], name: str) -> ResourceState:
-    return ResourceState(
-        logical_id=name,
-        resource_type=case["resourceType"],
-        physical_id=case.get("physicalId", ""),
-        properties=case.get("properties", {}),
-        attributes=case.get("attributes", {}),
-        provisioned_by=case.get("provisionedBy", "sdk"),
-    )
-
-
-def watch(source: str, case: Mapping[str, Any], live: Any) -> WatchedResource:
-    return WatchedResource(
-        source,
-        to_record(case, case.get("logicalId", "It")),
-        live,
-        siblings=[to_record(item, name) for name, item in (case.get("siblings") or {}).items()],
-        ref=StackRef(case.get("stack", ""), case.get("region", "")),
-        account=case.get("accountId"),
-    )
-
-
 def scan_quietly(case: Mapping[str, Any], live: Any) -> dict[str, WatchedResource]:
     """Return the resource by source after its first scan, or nothing if that has a finding."""
     resources = {source: watch(source, case, live) for source in SOURCES}
     return {} if any(resource.scan() for resource in resources.values()) else resources
-
-
-def put(root: Any, path: Path, value: Any) -> Any:
-    root = deepcopy(root)
-    parent = reduce(getitem, path[:-1], root)
-    if value is ABSENT:
-        del parent[path[-1]]
-    else:
-        parent[path[-1]] = value
-    return root
-
-
-def change(value: Any) -> Any:
-    if isinstance(value, bool):
-        return not value
-    if not isinstance(value, str):
-        return value + 7
-    opposites = {"true": "false", "false": "true", "ENABLED": "DISABLED", "DISABLED": "ENABLED"}
-    return opposites.get(value, value + ("7" if value.isdigit() else "_X"))
 
 
 def iter_edits(prop: PropertyContext, declared: Any, live: Any, path: Path) -> Iterator[tuple[str, Path]]:

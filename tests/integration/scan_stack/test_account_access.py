@@ -10,45 +10,9 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import DriftwardenError
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.member_account import ACCOUNT, ROLE, STACKS, MemberAccount, account
 
-ACCOUNT = "444455556666"
-ROLE = f"arn:aws:iam::{ACCOUNT}:role/driftwarden-reader"
-STACKS = ("Billing", "Shop", "Web")
-SECRET = "correct-horse/battery+staple"
-
-
-class MemberAccount:
-    """A member account with three empty stacks and a role that can be made to fail."""
-
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.harness = harness
-        self.role_denied = True
-        harness.s3.create_bucket(Bucket="state")
-        for stack in STACKS:
-            state = {"version": 8, "stackName": stack, "region": "us-east-1", "resources": {}, "outputs": {}}
-            harness.s3.put_object(Bucket="state", Key=build_state_key(stack), Body=json.dumps(state))
-        real = BaseClient._make_api_call
-
-        def call(client: Any, operation: str, parameters: dict[str, Any]) -> Any:
-            if operation == "AssumeRole" and self.role_denied:
-                raise ClientError({"Error": {"Code": "AccessDenied", "Message": f"no {SECRET}"}}, operation)
-            return real(client, operation, parameters)
-
-        monkeypatch.setattr(BaseClient, "_make_api_call", call)
-
-    def scan_all(self) -> list[dict[str, Any]]:
-        """Scan every stack and return the published alerts."""
-        for stack in STACKS:
-            event = {"stack": stack, "region": "us-east-1", "roleArn": ROLE, "stateBucket": "state"}
-            self.harness.invoke(event)
-        return [json.loads(alert["Message"]) for alert in self.harness.alerts()]
-
-
-@pytest.fixture
-def account(harness: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
-    monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
-    return MemberAccount(harness, monkeypatch)
+__all__ = ["account"]
 
 
 def test_alerts_once_on_failure_and_once_on_recovery(account: MemberAccount) -> None:

@@ -16,7 +16,7 @@ from botocore.exceptions import ClientError
 from driftwarden.core.errors import DriftwardenError, StateNotFound
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.notifications.sinks import sns
-from tests.integration.scan_stack.test_scan_stack import CLEAN, DRIFTED
+from tests.support.handlers.scan_results import CLEAN, DRIFTED
 from tests.support.handlers.scanner import HEARTBEAT_URL, ScannerHarness
 
 Factory = Callable[..., None]

@@ -11,8 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.notifications.sinks.eventbridge import EventBridgeSink
-from tests.integration.scan_stack.test_unknown_value_alerts import get_states
-from tests.support.cloudformation.account import CUSTOM, QUEUE, TRUST, UNKNOWN_VALUE, Account
+from tests.support.cloudformation.account import CUSTOM, QUEUE, TRUST, UNKNOWN_VALUE, Account, get_states
 
 Scanner = Callable[..., list[Any]]
 SECRET = "planted-Blue7-Harbor"

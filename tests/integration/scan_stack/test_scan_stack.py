@@ -15,21 +15,14 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.notifications.delivery import deliver
-from tests.support.reports.builders import ScannedResource, as_undeclared, make_resource
+from tests.support.handlers.scan_results import CLEAN, DRIFTED, make_bucket
+from tests.support.reports.builders import as_undeclared
 
 Factory = Callable[..., None]
 LATEST = "latest/123456789012/us-east-1/Shop.json"
 
 
-def _make_finding(outcome: Outcome, logical_id: str = "Bucket", **more: Any) -> ScannedResource:
-    return make_resource(logical_id=logical_id, resource_type="AWS::S3::Bucket", outcome=outcome, **more)
-
-
-CLEAN = _make_finding(Outcome.CLEAN)
-DRIFTED = _make_finding(
-    Outcome.DRIFTED, changes=(Difference(path=("Status",), expected="Enabled", live="Suspended"),)
-)
-UNREAD = _make_finding(
+UNREAD = make_bucket(
     Outcome.NOT_COMPARED, "Queue", cause=NotComparedCause.READ_FAILED, reason="grant sqs:Get"
 )
 
@@ -38,7 +31,7 @@ class TestCompletedScan:
     def test_drift_is_reported_alerted_counted_and_returned(
         self, harness: Any, event: dict[str, Any], stub_scan: Factory
     ) -> None:
-        stub_scan(DRIFTED, _make_finding(Outcome.CLEAN, "Other"))
+        stub_scan(DRIFTED, make_bucket(Outcome.CLEAN, "Other"))
         response = harness.invoke(event)
         assert response["exitStatus"] == 1
         assert (response["summary"]["drifted"], response["summary"]["checked"]) == (1, 2)
@@ -93,7 +86,7 @@ class TestCompletedScan:
         self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("POWERTOOLS_SERVICE_NAME", "must-not-become-a-dimension")
-        stub_scan(DRIFTED, UNREAD, _make_finding(Outcome.DELETED, "Gone"))
+        stub_scan(DRIFTED, UNREAD, make_bucket(Outcome.DELETED, "Gone"))
         harness.invoke(event)
         (record,) = harness.metrics()
         directive = record["_aws"]["CloudWatchMetrics"][0]
@@ -360,7 +353,7 @@ class TestSecrets:
             path=("Variables", self.CANARY), expected=f"x{self.CANARY}", live={self.CANARY: [self.CANARY]}
         )
         stub_scan(
-            _make_finding(
+            make_bucket(
                 Outcome.DRIFTED,
                 cause=NotComparedCause.READ_FAILED,
                 reason=f"could not log in with {self.CANARY}",

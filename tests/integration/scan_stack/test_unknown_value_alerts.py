@@ -2,23 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from driftwarden.aws.clients import Clients
-from driftwarden.findings.store import load_history
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
-from tests.support.cloudformation.account import REGION, UNKNOWN_VALUE, Account
-
-
-def get_states(account: Account) -> list[str]:
-    bucket = ReportBucket(Clients(), os.environ["REPORTS_BUCKET"])
-    (stack,) = bucket.list_stacks(HISTORIES)
-    return [finding.state for finding in load_history(bucket, stack).record.findings]
+from tests.support.cloudformation.account import REGION, UNKNOWN_VALUE, Account, get_states
 
 
 def test_unknown_value_is_quiet_until_it_is_edited_and_then_resolves(

@@ -11,8 +11,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.data_actions import is_withheld
-from tests.integration.scan_stack.test_unknown_value_alerts import get_states
-from tests.support.cloudformation.account import Account
+from tests.support.cloudformation.account import Account, get_states
 
 Scanner = Callable[..., list[Any]]
 SECRET = "planted-Blue7-Harbor"

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterable
 import pytest
 
 from driftwarden.reports.formats import FORMATS
-from tests.conftest import list_decodings
 from tests.support.leaks.canaries import ENCODINGS, make_canary, plant_canaries
+from tests.support.leaks.decoding import list_decodings
 from tests.support.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction
 from tests.support.leaks.pattern_canaries import ENCODED_PARTS, PATTERN_CASES, format_canary
 

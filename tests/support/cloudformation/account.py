@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import os
 import zipfile
 from collections.abc import Callable, Iterator
 from types import SimpleNamespace
@@ -19,6 +20,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.findings.store import load_history
+from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
@@ -189,3 +192,9 @@ def run_scanner(account: Account, monkeypatch: pytest.MonkeyPatch) -> Callable[.
         return [json.loads(json.loads(item["Body"])["Message"]) for item in messages.get("Messages", ())]
 
     return run
+
+
+def get_states(account: Account) -> list[str]:
+    bucket = ReportBucket(Clients(), os.environ["REPORTS_BUCKET"])
+    (stack,) = bucket.list_stacks(HISTORIES)
+    return [finding.state for finding in load_history(bucket, stack).record.findings]

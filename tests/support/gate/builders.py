@@ -19,7 +19,7 @@ from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.storage.location import ReportLocation
-from tests.unit.gate.conftest import EXECUTION, NOW, make_resource
+from tests.support.gate.plans import EXECUTION, NOW, make_resource
 
 RUN_FIELDS: dict[str, Any] = {
     "schema_version": 1,

@@ -368,31 +368,3 @@ def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) 
     gate = GateHarness(harness, calls)
     gate.record()
     return gate
-
-
-def get_tags(gate: Any, name: str) -> dict[str, str]:
-    return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
-
-
-def edit_and_scan(gate: Any, seconds: int, *names: str) -> None:
-    """Set the timeout of queues, and let a scanner see it. The declared timeout is 30."""
-    gate.drift(*names, seconds=seconds)
-    gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
-
-
-def open_request(gate: Any, **request: Any) -> dict[str, Any]:
-    plan: dict[str, Any] = gate.plan(**request)
-    gate.request_approval(plan)
-    return plan
-
-
-def approve_and_execute(gate: Any, **request: Any) -> dict[str, Any]:
-    """Run an approval to completion. Return the run status and each resource's status."""
-    plan = open_request(gate, **request)
-    gate.decide(plan)
-    gate.execute(plan)
-    gate.verify(plan)
-    gate.notify(plan)
-    (outcome,) = gate.list_documents("outcomes")
-    result = {result["logicalId"]: result["status"] for result in outcome["results"]}
-    return {"ending": outcome["ending"], **result}

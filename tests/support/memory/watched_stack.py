@@ -335,3 +335,8 @@ class WatchedCloudFormationStack(WatchedStack):
 
     def unlock(self) -> None:
         self.set_status("UPDATE_COMPLETE")
+
+
+def add_other_stack(stack: WatchedStack, name: str) -> None:
+    state = {"version": 8, "stackName": name, "region": "us-east-1", "resources": {}}
+    stack.objects[f"cdkd/{name}/us-east-1/state.json"] = json.dumps(state).encode()

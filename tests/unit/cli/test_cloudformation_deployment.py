@@ -10,8 +10,8 @@ import pytest
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import StackScanTarget
 from infra.config.models import load_config
+from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, create_queue
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation
-from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, create_queue
 
 
 @pytest.fixture(autouse=True)

@@ -11,7 +11,7 @@ from botocore import exceptions
 from botocore.client import BaseClient
 
 from tests.support.cli.runner import invoke_cli, use_fake_credentials
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 CONFIG = """
 [profile sso]

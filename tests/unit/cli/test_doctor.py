@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import json
-from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest.mock import Mock
@@ -24,27 +23,13 @@ from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.secrets import Redactor
+from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
+from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 from tests.support.reports.builders import ScannedResource, make_report, make_resource
-from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 
 SHOP = StackRef("Shop", REGION)
 SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
-TOPICS = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
-INBOX = f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox"
 LAST_SCAN = f"last scan of Shop ({REGION})"
-
-
-def create_stack(
-    name: str, description: str = "Driftwarden: test", topics: Sequence[str] = (), **outputs: Any
-) -> None:
-    template = {
-        "Description": description,
-        "Resources": {
-            topic: {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": topic}} for topic in topics
-        },
-        "Outputs": {key: {"Value": value} for key, value in outputs.items()},
-    }
-    boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=json.dumps(template))
 
 
 def deploy() -> None:
@@ -76,11 +61,6 @@ def set_schedule(operation: str, state: str) -> None:
         FlexibleTimeWindow={"Mode": "OFF"},
         Target={"Arn": SCANNER, "RoleArn": f"arn:aws:iam::{ACCOUNT}:role/starter"},
     )
-
-
-def get_subscription(topic: str) -> str:
-    (entry,) = boto3.client("sns").list_subscriptions_by_topic(TopicArn=TOPICS + topic)["Subscriptions"]
-    return str(entry["SubscriptionArn"])
 
 
 def add_resource(monkeypatch: pytest.MonkeyPatch, type_name: str, physical_id: str) -> None:

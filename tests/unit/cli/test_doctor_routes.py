@@ -12,8 +12,8 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor import run_checks
 from driftwarden.cli.commands.doctor_check import Check
-from tests.unit.cli.conftest import CliRunner
-from tests.unit.cli.test_doctor import INBOX, TOPICS, create_stack, get_subscription
+from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
+from tests.support.cli.stacks import CliRunner
 
 OUTPUT_TOPICS = ("Alerts", "Urgent", "Chat", "Alarms", "Approvals", "Outcomes")
 OWN_TOPICS = (*OUTPUT_TOPICS, "Driftwarden-alerts-shop")

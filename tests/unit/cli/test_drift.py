@@ -13,7 +13,7 @@ import pytest
 from driftwarden.state.control import ControlStore
 from driftwarden.state.store import StateStore
 from tests.support.cli.runner import CDKD_NOTE
-from tests.unit.cli.conftest import (
+from tests.support.cli.stacks import (
     BUCKET,
     REGION,
     SECRET,

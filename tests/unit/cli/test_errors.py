@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 
 @pytest.fixture(autouse=True)

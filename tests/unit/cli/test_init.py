@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from infra.config.models import load_config
-from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, build_queue_state, put_state
+from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, build_queue_state, put_state
 
 CONFIG = Path("watched-stacks.toml")
 

@@ -14,9 +14,9 @@ from botocore.endpoint import Endpoint
 from botocore.exceptions import ConnectionClosedError
 
 from tests.support.cli.runner import CliResult
+from tests.support.cli.stacks import BUCKET, REGION, CliRunner, build_queue_state, create_queue, put_state
 from tests.support.clients import get_client
 from tests.support.faults.outcomes import load_documented_outcomes
-from tests.unit.cli.conftest import BUCKET, REGION, CliRunner, build_queue_state, create_queue, put_state
 
 STACK, QUEUE_COUNT = "Shop", 10
 LOCK = f"cdkd/{STACK}/{REGION}/lock.json"

@@ -16,8 +16,8 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.stack import BatchScan, PreviewCallback, ScanSettings
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 from tests.support.reports.builders import make_report, make_resource
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
 
 RESOURCES = 50
 

@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.core.model import StackRef
 from driftwarden.fleet.sources import StateSource
-from tests.unit.cli.conftest import REGION, CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import REGION, CliRunner, build_queue_state, create_queue, put_state
 
 FAMILY = ["Shop", "Shop~Data", "Shop~Data~Queues"]
 

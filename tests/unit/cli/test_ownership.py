@@ -11,8 +11,8 @@ import boto3
 import pytest
 
 from driftwarden.cli.console import ConsoleOutput
+from tests.support.cli.stacks import ACCOUNT, CliRunner, put_state
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.unit.cli.conftest import ACCOUNT, CliRunner, put_state
 
 REVERT = ("drift", "Shop", "--revert", "--remove-undeclared", "--yes")
 

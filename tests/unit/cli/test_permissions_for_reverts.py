@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 UNKNOWN_RESOURCE = {"physicalId": "x", "resourceType": "AWS::Foo::Bar", "properties": {}}
 

@@ -16,9 +16,9 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.secrets import Redactor
+from tests.support.cli.stacks import SECRET, CliRunner, build_queue_state, create_queue, put_state
 from tests.support.clients import get_client
 from tests.support.reports.builders import make_report, make_resource
-from tests.unit.cli.conftest import SECRET, CliRunner, build_queue_state, create_queue, put_state
 
 EARLY_PREVIEW = (
     "… Early (us-east-1): 1 difference; report follows\n    medium    Queue:VisibilityTimeout 60 -> 77\n"

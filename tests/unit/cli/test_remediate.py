@@ -15,7 +15,7 @@ import botocore.client
 import pytest
 
 from driftwarden.cli.console import ConsoleOutput
-from tests.unit.cli.conftest import (
+from tests.support.cli.stacks import (
     ACCOUNT,
     BUCKET,
     REGION,

@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from tests.support.cli.runner import CliResult
-from tests.unit.cli.conftest import ACCOUNT, BUCKET, REGION, CliRunner, put_state
+from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, CliRunner, put_state
 
 KEY = f"cdkd/Shop/{REGION}/state.json"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/orders"

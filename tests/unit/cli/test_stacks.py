@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 
 @pytest.fixture(autouse=True)

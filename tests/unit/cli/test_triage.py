@@ -20,7 +20,7 @@ from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 WRITE_EVENT = WriteEvent(
     event_id="e-1",

@@ -7,7 +7,7 @@ import pytest
 from driftwarden.cli.type_facts import list_unread_properties
 from driftwarden.resources.registry import list_types
 from scripts.generate import type_reference
-from tests.unit.cli.conftest import CliRunner
+from tests.support.cli.stacks import CliRunner
 
 
 def test_shows_operations_and_iam_actions(run: CliRunner) -> None:

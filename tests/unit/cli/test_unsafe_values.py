@@ -8,7 +8,7 @@ from pathlib import Path
 import boto3
 import pytest
 
-from tests.unit.cli.conftest import CliRunner, put_state
+from tests.support.cli.stacks import CliRunner, put_state
 
 FAIL = ("drift", "Shop", "--undeclared", "drift")
 

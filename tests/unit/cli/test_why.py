@@ -7,7 +7,7 @@ import json
 import boto3
 import pytest
 
-from tests.unit.cli.conftest import CliRunner, build_queue_state, create_queue, put_state
+from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
 SECRET = "tr0ub4dor-and-3-Xq7"
 

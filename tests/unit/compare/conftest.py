@@ -9,20 +9,9 @@ import pytest
 
 from driftwarden.compare import ComparisonContext, ComparisonResult, compare
 from driftwarden.core.model import ResourceState
+from tests.support.compare.records import Diff, build_record
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
-
-Diff = Callable[..., ComparisonResult]
-
-
-def build_record(logical_id: str, resource_type: str, **fields: Any) -> ResourceState:
-    return ResourceState(
-        logical_id=logical_id,
-        resource_type=resource_type,
-        physical_id=fields.pop("physical_id", logical_id.lower()),
-        properties=fields.pop("properties", {}),
-        **fields,
-    )
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.resources.registry import find_parent_type
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
-from tests.unit.compare.conftest import build_record
+from tests.support.compare.records import build_record
 
 
 def call(service: str, action: str, **parameters: Any) -> dict[str, Any]:

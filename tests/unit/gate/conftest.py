@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -22,38 +21,7 @@ from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.rules import DecisionRequest, build_decision, build_plan_document
 from driftwarden.remediation.model.plan import PlanContent, RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
-
-NOW = datetime(2025, 1, 31, 8, 15, tzinfo=UTC)
-EXECUTION = "arn:aws:states:eu-central-1:111122223333:execution:Driftwarden-revert:run"
-
-
-def make_resource(name: str, **overrides: Any) -> dict[str, Any]:
-    return {
-        "logicalId": name,
-        "type": "AWS::SQS::Queue",
-        "physicalId": f"https://sqs/{name.lower()}",
-        "properties": ["VisibilityTimeout"],
-        "changes": [{"path": "VisibilityTimeout", "from": 120, "to": 30}],
-        "preserved": [],
-        "leftAlone": [],
-        "kept": [],
-        "warnings": [],
-        "liveDigest": "d" * 64,
-        **overrides,
-    }
-
-
-def make_refusal(name: str, **overrides: Any) -> dict[str, Any]:
-    return {
-        "logicalId": name,
-        "type": "AWS::SNS::Topic",
-        "physicalId": f"arn:{name}",
-        "kind": "deleted",
-        "reason": "the resource was deleted; deploy the stack",
-        "changes": [],
-        "leftAlone": [],
-        **overrides,
-    }
+from tests.support.gate.plans import EXECUTION, NOW, make_refusal, make_resource
 
 
 @pytest.fixture

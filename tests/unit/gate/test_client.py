@@ -29,9 +29,9 @@ from tests.support.gate.builders import (
     make_request,
     make_step,
 )
+from tests.support.gate.plans import NOW
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.tables import table
-from tests.unit.gate.conftest import NOW
 
 MACHINES = {
     name: f"arn:aws:states:eu-central-1:1:stateMachine:Driftwarden-{name}"

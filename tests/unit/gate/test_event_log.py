@@ -15,9 +15,9 @@ from tests.support.gate.builders import (
     make_result,
     make_step,
 )
+from tests.support.gate.plans import NOW
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.tables import table
-from tests.unit.gate.conftest import NOW
 
 PLAN = make_plan(make_step(severity="high"))
 ANN = "ann (self-reported)"

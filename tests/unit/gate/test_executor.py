@@ -32,10 +32,10 @@ from tests.support.gate.builders import (
     make_result,
     make_step,
 )
+from tests.support.gate.plans import make_refusal
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table
-from tests.unit.gate.conftest import make_refusal
 
 STEP = make_step()
 EDITED_STEP = STEP | {"liveDigest": "other"}

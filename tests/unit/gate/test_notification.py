@@ -18,7 +18,7 @@ from driftwarden.gate.messages.notification import (
 from driftwarden.gate.messages.size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.model.plan import RevertStatus
-from tests.unit.gate.conftest import EXECUTION, NOW, make_refusal, make_resource
+from tests.support.gate.plans import EXECUTION, NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]
 SNS_LIMIT = 262_144

@@ -29,8 +29,8 @@ from tests.support.gate.builders import (
     make_step,
     make_verification,
 )
+from tests.support.gate.plans import make_refusal, make_resource
 from tests.support.tables import table
-from tests.unit.gate.conftest import make_refusal, make_resource
 
 DRIFTED = make_verification(still_drifted=[make_drift("f1"), make_drift("f2")])
 NESTED = make_verification(nested_stacks=["Child"])

@@ -9,8 +9,8 @@ import pytest
 from driftwarden.gate.masked_values import MaskedValueDigests
 from driftwarden.gate.messages.review import build_review
 from tests.support.gate.builders import LINKS, make_document, make_step
+from tests.support.gate.plans import make_resource
 from tests.support.tables import table
-from tests.unit.gate.conftest import make_resource
 
 PLAN = make_document(make_step())
 FINDING = PLAN.plan.get_finding_id("Orders", "DelaySeconds")

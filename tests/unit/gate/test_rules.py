@@ -44,8 +44,8 @@ from tests.support.gate.builders import (
     make_step,
     make_verification,
 )
+from tests.support.gate.plans import NOW, make_refusal, make_resource
 from tests.support.tables import table
-from tests.unit.gate.conftest import NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]
 REF = StackRef("Shop", "eu-central-1")

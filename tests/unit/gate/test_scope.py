@@ -14,9 +14,9 @@ from driftwarden.gate.scope import build_selector, limit_plan, limit_scan, resol
 from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from tests.support.gate.builders import make_change, make_plan, make_removal, make_step
+from tests.support.gate.plans import make_refusal, make_resource
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table
-from tests.unit.gate.conftest import make_refusal, make_resource
 
 STACK = PlanScope()
 WITH_REMOVALS = PlanScope(removals=True)

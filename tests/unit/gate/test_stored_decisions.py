@@ -29,7 +29,7 @@ from driftwarden.gate.rules import (
 )
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.plan import PlannedResource, RevertStatus
-from tests.unit.gate.conftest import EXECUTION, NOW, make_resource
+from tests.support.gate.plans import EXECUTION, NOW, make_resource
 
 Make = Callable[..., Any]
 IN_SYNC, DRIFTED = VerificationStatus.IN_SYNC, VerificationStatus.DRIFTED

@@ -10,8 +10,8 @@ from typing import Any
 import jsonschema
 
 from tests.support.findings.timelines import make_clean, make_critical, make_drifted
-from tests.unit.notifications.conftest import SinkHarness
-from tests.unit.reports.formats.conftest import HOSTILE_TEXT
+from tests.support.notifications.sinks import SinkHarness
+from tests.support.reports.views import HOSTILE_TEXT
 
 SCHEMA = json.loads(Path(__file__).with_name("custom_notification.json").read_text())
 

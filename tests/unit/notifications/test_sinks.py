@@ -15,8 +15,8 @@ from driftwarden.notifications.sinks import eventbridge
 from driftwarden.notifications.sinks.security_hub import SecurityHubSink
 from driftwarden.secrets.redact import Redactor
 from tests.support.findings.timelines import make_clean, make_critical, make_drifted, make_unread
+from tests.support.notifications.sinks import SinkHarness
 from tests.support.reports.builders import as_ignored
-from tests.unit.notifications.conftest import SinkHarness
 
 DETAIL_SCHEMA = json.loads(Path(eventbridge.__file__).with_name("finding.schema.json").read_text())
 

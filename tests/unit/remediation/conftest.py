@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import pytest
@@ -10,26 +10,18 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from botocore.validate import ParamValidator
 
-from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
-from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
-
-Requests = list[tuple[str, dict[str, Any]]]
-RunUpdate = Callable[..., Requests]
-
-CLIENTS = Clients(region="eu-central-1")
-"""Shared by all tests, because every request is stubbed."""
-
-NO_DELAYS = RevertTimeouts(retry_delays=(0, 0), poll_delays=(0,) * 5, verify_delays=(0,))
+from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate
 
 
 @pytest.fixture

@@ -13,19 +13,8 @@ from driftwarden.core.formatting.paths import Wildcard, format_path, parse_path
 from driftwarden.core.model import Acceptance, ResourceState
 from driftwarden.core.selector import ResourceSelector
 from tests.support.scan.captures import ScannerMemory
+from tests.support.scan.elements import BALANCER, GROUP, MANAGED, SECRET, pair, rule
 from tests.support.scanners import make_record, scan_offline
-
-GROUP, BALANCER = "EC2::SecurityGroup", "ElasticLoadBalancingV2::LoadBalancer"
-MANAGED = "arn:aws:iam::aws:policy/"
-SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
-
-
-def rule(port: int, cidr: str = "0.0.0.0/0") -> dict[str, Any]:
-    return {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": cidr}
-
-
-def pair(key: str, value: str = "1") -> dict[str, str]:
-    return {"Key": key, "Value": value}
 
 
 def policy(name: str, action: str) -> dict[str, Any]:

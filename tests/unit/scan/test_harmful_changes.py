@@ -2,32 +2,14 @@
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
 import pytest
 
 from driftwarden.core.model import DeletedResource, SeverityLevel
+from tests.support.scan.harmful_changes import CASES, PROTECTIONS, build_properties
 from tests.support.scanners import make_record, scan_offline
-
-
-def read_cases(name: str) -> list[list[str]]:
-    lines = Path(__file__).with_name(name).read_text(encoding="utf-8").splitlines()
-    return [line.split(" | ") for line in lines if line and not line.startswith("#")]
-
-
-CASES = read_cases("harmful_changes.txt")
-PROTECTIONS = read_cases("protections.txt")
-
-
-def build_properties(path: str, text: str) -> Any:
-    *parents, name = path.split(".")
-    value: Any = {} if text == "-" else {name: json.loads(text)}
-    for parent in reversed(parents):
-        value = [value] if parent == "*" else {parent: value}
-    return value
 
 
 def rate(kind: str, path: str, deployed: str, live: str) -> list[SeverityLevel]:

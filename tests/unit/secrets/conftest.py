@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -13,61 +13,13 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import (
     ABSENT,
-    NotComparedCause,
     Path,
     ResourceState,
-    StackRef,
     StackState,
-    StateOrigin,
 )
-from driftwarden.secrets import OfflineResolver, Redactor, ResolvedBaseline, build_finding, resolve_baseline
-from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from driftwarden.secrets.resolve import get_record_tokens
-
-
-@dataclasses.dataclass
-class FakeResolver(OfflineResolver):
-    """Resolves tokens from a mapping. Strings are secrets, and missing tokens are refused."""
-
-    resolutions: Mapping[str, str | Resolution]
-    redactor: Redactor = dataclasses.field(default_factory=Redactor)
-
-    def resolve_all(
-        self, record: ResourceState, state: StackState, live: object = None
-    ) -> Mapping[str, Resolution]:
-        return {token: self._resolve(token) for token in get_record_tokens(record)}
-
-    def _resolve(self, token: str) -> Resolution:
-        resolution = self.resolutions.get(
-            token, UnresolvedReference(cause=NotComparedCause.REFUSED, reason=f"{token} is refused")
-        )
-        if isinstance(resolution, str):
-            self.redactor.add(resolution)
-            return ResolvedReference(text=resolution)
-        return resolution
-
-
-def build_record(properties: Any, observed: Any = None, **extra: Any) -> ResourceState:
-    fields = {"logical_id": "Subject", "resource_type": "AWS::Test::Thing", "physical_id": "subject", **extra}
-    return ResourceState(properties=properties, observed=observed, **fields)
-
-
-def build_findings(
-    differences: Iterable[Difference], baseline: ResolvedBaseline, record: ResourceState
-) -> tuple[Finding, ...]:
-    return tuple(build_finding(difference, baseline, record) for difference in differences)
-
-
-def build_state(
-    *records: ResourceState, region: str = "eu-west-1", foreign: frozenset[str] = frozenset()
-) -> StackState:
-    return StackState(
-        ref=StackRef("Shop", region),
-        version=11,
-        records={f"R{number}": record for number, record in enumerate(records)},
-        origin=StateOrigin(bucket="state", key="cdkd/Shop/eu-west-1/state.json", etag="e"),
-        foreign_regions=foreign,
-    )
+from driftwarden.secrets import ResolvedBaseline, build_finding, resolve_baseline
+from driftwarden.secrets.fetch import Resolution
+from tests.support.secrets.builders import FakeResolver, build_record, build_state
 
 
 @pytest.fixture

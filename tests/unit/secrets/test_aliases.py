@@ -15,7 +15,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, ResourceSt
 from driftwarden.secrets import ResolvedBaseline, register_live_secrets
 from driftwarden.secrets.aliases import casefold_path, get_ignoring_case, get_substitution_targets
 from driftwarden.secrets.fetch import UnresolvedReference
-from tests.unit.secrets.conftest import build_findings
+from tests.support.secrets.builders import build_findings
 
 MACHINE = "AWS::StepFunctions::StateMachine"
 KEY = "AWS::KMS::Key"

@@ -14,8 +14,8 @@ from driftwarden.secrets.resolve import OfflineResolver
 from driftwarden.secrets.resolve_baseline import resolve_baseline, unwrap_secrets
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.substitutions import substitute_documents
+from tests.support.secrets.builders import FakeResolver, build_record, build_state
 from tests.support.tables import table
-from tests.unit.secrets.conftest import FakeResolver, build_record, build_state
 
 SECRET = "{{resolve:ssm:secret}}"
 PLAIN = "{{resolve:ssm:plain}}"

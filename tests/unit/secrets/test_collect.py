@@ -12,8 +12,8 @@ from driftwarden.core.model import ResourceState
 from driftwarden.secrets import ResolvedBaseline, redact_request_values, register_live_secrets
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.resolve_baseline import resolve_baseline
+from tests.support.secrets.builders import FakeResolver, build_record, build_state
 from tests.support.tables import table
-from tests.unit.secrets.conftest import FakeResolver, build_record, build_state
 
 MakeRecord = Callable[..., ResourceState]
 Resolve = Callable[..., ResolvedBaseline]

@@ -7,8 +7,8 @@ from typing import Any
 
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
+from tests.support.secrets.builders import build_record
 from tests.support.tables import table
-from tests.unit.secrets.conftest import build_record
 
 
 def make_function(**properties: Any) -> ResourceState:

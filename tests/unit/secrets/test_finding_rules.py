@@ -21,8 +21,8 @@ from driftwarden.secrets.findings import build_finding, exposes_credential, mask
 from driftwarden.secrets.mask import FULL_MASK, SecretMask
 from driftwarden.secrets.resolve_baseline import resolve_baseline
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
+from tests.support.secrets.builders import FakeResolver, build_record, build_state
 from tests.support.tables import table
-from tests.unit.secrets.conftest import FakeResolver, build_record, build_state
 
 REF = "{{resolve:secretsmanager:pw}}"
 SECRET = "canary-current-7d1"

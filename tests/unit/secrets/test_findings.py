@@ -13,7 +13,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, NotComparedCause, ResourceState
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.fetch import ResolvedReference, UnresolvedReference
-from tests.unit.secrets.conftest import build_findings
+from tests.support.secrets.builders import build_findings
 
 PW = "{{resolve:secretsmanager:pw}}"
 USER = "{{resolve:secretsmanager:user}}"

@@ -16,7 +16,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.fetch import Resolution, UnresolvedReference
-from tests.unit.secrets.conftest import build_findings
+from tests.support.secrets.builders import build_findings
 
 CURRENT = ("canary-current-one-4f1", 'canary "current" two/4f2', "canary-current-three-4f3")
 ROTATED = "zanary-rotated-8d7"

@@ -8,8 +8,8 @@ from driftwarden.core.model import Properties
 from driftwarden.secrets.mask import apply_mask
 from driftwarden.secrets.moved import mask_moved_secrets
 from driftwarden.secrets.resolve_baseline import resolve_baseline
+from tests.support.secrets.builders import FakeResolver, build_record, build_state
 from tests.support.tables import table
-from tests.unit.secrets.conftest import FakeResolver, build_record, build_state
 
 MOVED = "12345"
 

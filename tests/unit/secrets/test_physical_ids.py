@@ -6,8 +6,8 @@ import pytest
 
 from driftwarden.core.model import Properties
 from driftwarden.secrets.physical_ids import mask_physical_id
+from tests.support.secrets.builders import build_record
 from tests.support.tables import table
-from tests.unit.secrets.conftest import build_record
 
 REF = "{{resolve:secretsmanager:name}}"
 

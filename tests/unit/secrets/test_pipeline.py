@@ -11,7 +11,7 @@ from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.model import ABSENT, NotComparedCause, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.fetch import UnresolvedReference
-from tests.unit.secrets.conftest import build_findings
+from tests.support.secrets.builders import build_findings
 
 PW = "{{resolve:secretsmanager:pw}}"
 USER = "{{resolve:secretsmanager:user}}"

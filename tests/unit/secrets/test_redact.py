@@ -29,8 +29,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, StackRef
 from driftwarden.secrets import Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.entropy import is_distinctive
+from tests.support.secrets.builders import build_record
 from tests.support.tables import table
-from tests.unit.secrets.conftest import build_record
 
 CANARY = 'can/ary "q" +7é'
 

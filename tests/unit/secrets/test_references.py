@@ -17,7 +17,7 @@ from driftwarden.secrets.references import (
     may_contain_secrets,
     parse_reference,
 )
-from tests.unit.secrets.conftest import build_state
+from tests.support.secrets.builders import build_state
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:prod/db-AbCdEf"
 

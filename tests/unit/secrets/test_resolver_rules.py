@@ -13,8 +13,8 @@ from driftwarden.core.model import Properties, Provenance, ResourceState
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, SecretSource, UnresolvedReference
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.resolve import LiveResolver, get_needed_tokens, get_required_reads
+from tests.support.secrets.builders import build_record, build_state
 from tests.support.tables import table
-from tests.unit.secrets.conftest import build_record, build_state
 
 REF = "{{resolve:secretsmanager:db}}"
 PARAMETER = "{{resolve:ssm:db}}"

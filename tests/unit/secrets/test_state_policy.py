@@ -8,8 +8,8 @@ from typing import Any
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.state_policy import check_state_write
+from tests.support.secrets.builders import build_record
 from tests.support.tables import table
-from tests.unit.secrets.conftest import build_record
 
 REF = "{{resolve:ssm:a}}"
 SECRET = "canary-value-9d1"

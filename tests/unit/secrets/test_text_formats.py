@@ -11,7 +11,7 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.secrets import Redactor, register_live_secrets, resolve_baseline
 from driftwarden.secrets.embedded import parse_json_document
 from tests.support.scanners import make_scanner
-from tests.unit.secrets.conftest import build_findings
+from tests.support.secrets.builders import build_findings
 
 SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 TEXTS = (

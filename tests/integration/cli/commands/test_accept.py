@@ -12,8 +12,8 @@ import pytest
 from driftwarden.cli.commands import accept as command
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.core.finding_ids import compute_finding_id
-from tests.integration.findings.test_ended_acceptances import EDITS, list_drift, watched
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
+from tests.support.memory.acceptances import EDITS, list_drift, list_entries, watched
 from tests.support.memory.memory_aws import CALLER
 from tests.support.memory.watched_stack import LOCATIONS, STATE, WatchedStack
 
@@ -36,13 +36,6 @@ def withdraw(stack: WatchedStack, name: str) -> CliResult:
 def edit(stack: WatchedStack, name: str, value: int) -> None:
     stack.live[name] = value
     assert list_drift(stack.scan()) == [LOCATIONS[name]]
-
-
-def list_entries(stack: WatchedStack) -> list[Any]:
-    documents = (json.loads(body) for key, body in stack.objects.items() if "acceptances/" in key)
-    return [
-        entry for document in documents for entries in document["resources"].values() for entry in entries
-    ]
 
 
 @pytest.fixture

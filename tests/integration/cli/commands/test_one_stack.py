@@ -23,11 +23,10 @@ from driftwarden.fleet.deployment import (
 )
 from driftwarden.fleet.region_search import CloudFormationStack
 from scripts.demo.walkthrough import format_message
-from tests.integration.cli.commands.test_status import list_rows
-from tests.integration.notifications.test_alert_format import get_body
-from tests.integration.notifications.test_fleet_alerts import PUBLIC, RULE, STACKS, Shops, fleet, new_fleet
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
+from tests.support.memory.commands import list_rows
 from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.shops import PUBLIC, RULE, STACKS, Shops, fleet, get_body, new_fleet
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
 
 __all__ = ["fleet", "new_fleet"]

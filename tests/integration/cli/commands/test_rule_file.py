@@ -14,7 +14,11 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import drop_expired
 from driftwarden.core.rules.rule_file import parse_rule_file
-from tests.integration.notifications.test_fleet_alerts import (
+from tests.support.cli.printed_commands import find_command
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.commands import run
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.shops import (
     PUBLIC,
     RULE,
     STACKS,
@@ -23,9 +27,6 @@ from tests.integration.notifications.test_fleet_alerts import (
     new_fleet,
     summarize,
 )
-from tests.support.cli.printed_commands import find_command
-from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
-from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.watched_stack import (
     IGNORE_FILE,
     IGNORE_GROUP,
@@ -36,16 +37,11 @@ from tests.support.memory.watched_stack import (
 __all__ = ["fleet", "new_fleet"]
 
 FILE = "ignore.toml"
-BUCKETS = ("--control-bucket", "control")
 
 
 def exclude(stack: str, **patterns: str) -> bytes:
     lines = "".join(f'{key} = "{value}"\n' for key, value in {"stack": stack, **patterns}.items())
     return f'[[exclude]]\n{lines}reason = "being migrated"\n'.encode()
-
-
-def run(*arguments: str | Path) -> CliResult:
-    return invoke_cli_without_capsys(*map(str, arguments), *BUCKETS)
 
 
 def load_status() -> Any:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import re
 from datetime import UTC, datetime
@@ -14,21 +13,10 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.fleet.collect import StoredResults
 from driftwarden.fleet.report import build_fleet_report
 from driftwarden.reports.storage.s3 import ReportBucket
-from tests.integration.findings.test_upgrades import add_other_stack
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack
+from tests.support.memory.commands import list_rows, run_status
+from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack, add_other_stack
 from tests.support.stored_objects import load_objects
-
-
-def run_status(*arguments: str) -> str:
-    result = invoke_cli_without_capsys("status", *arguments)
-    assert result.status == 0, result.err
-    return result.out
-
-
-def list_rows(*arguments: str, column: str = "status") -> list[str]:
-    lines = run_status("--format", "csv", *arguments).removeprefix("\ufeff").splitlines()
-    return [row[column] for row in csv.DictReader(lines)]
 
 
 def store_summary(stack: WatchedStack) -> None:

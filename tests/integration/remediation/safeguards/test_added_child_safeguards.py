@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.model import SeverityLevel
 from driftwarden.scan.stack import ScanSettings
-from tests.integration.remediation.safeguards.test_bulk_reverts import ALLOW, DENY, add_records, list_items
+from tests.support.reverts.bulk import ALLOW, DENY, add_records, list_items
 from tests.support.reverts.sandbox import BUCKET, REGION, Sandbox
 
 

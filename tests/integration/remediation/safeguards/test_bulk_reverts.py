@@ -10,15 +10,14 @@ import pytest
 
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.gate.scope import limit_plan
-from driftwarden.remediation.model.plan import PlanContent, PlanItem, PlanScope
+from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.text import render_revert_plan
 from driftwarden.scan.stack import ScanSettings
-from tests.support.reverts.iam_documents import TRUST, build_document
+from tests.support.reverts.bulk import ALLOW, DENY, add_records, list_items
+from tests.support.reverts.iam_documents import TRUST
 from tests.support.reverts.sandbox import BUCKET, REGION, Sandbox
 
-ALLOW = build_document("sqs:SendMessage")
-DENY = {**ALLOW, "Statement": [{"Effect": "Deny", "Action": "*", "Resource": "*"}]}
 QUEUE = f"arn:aws:sqs:{REGION}:123456789012:orders"
 
 
@@ -69,18 +68,6 @@ def replace_security_group_rule(sandbox: Sandbox) -> None:
     ec2.authorize_security_group_ingress(GroupId=group, CidrIp="10.0.0.0/16", **rule)
 
 
-def add_records(sandbox: Sandbox, count: int = 1) -> None:
-    dns = sandbox.client("route53")
-    zone = dns.create_hosted_zone(Name="shop.test", CallerReference="a")["HostedZone"]["Id"].split("/")[-1]
-    sandbox.record("Zone", "AWS::Route53::HostedZone", zone, {"Name": "shop.test."})
-    record = {"Type": "A", "TTL": 60, "ResourceRecords": [{"Value": "192.0.2.1"}]}
-    changes = [
-        {"Action": "CREATE", "ResourceRecordSet": {"Name": f"app{n}.shop.test.", **record}}
-        for n in range(count)
-    ]
-    dns.change_resource_record_sets(HostedZoneId=zone, ChangeBatch={"Changes": changes})
-
-
 def add_rule_target(sandbox: Sandbox) -> None:
     events, target = sandbox.client("events"), {"Id": "own", "Arn": QUEUE}
     arn = events.put_rule(Name="tick", ScheduleExpression="rate(1 day)")["RuleArn"]
@@ -109,13 +96,6 @@ def swap_denial(sandbox: Sandbox) -> None:
     policies = [{"PolicyName": "limits", "PolicyDocument": narrow}]
     sandbox.record("Group", "AWS::IAM::Group", "staff", {"Policies": policies})
     iam.put_group_policy(**name, PolicyName="limits", PolicyDocument=json.dumps(DENY))
-
-
-def list_items(plan: PlanContent) -> dict[str, PlanItem]:
-    return {
-        **{f"{step.logical_id}:{item.path}": item for step in plan.resources for item in step.changes},
-        **{f"{entry.logical_id}:{item.path}": item for entry in plan.removals for item in entry.items},
-    }
 
 
 def render(plan: PlanContent) -> str:

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.scan.snapshots.test_running_deployments import Bastion, list_critical, start_update
 from tests.support.cloudformation.account import CUSTOM, QUEUE, TRUST, Account
+from tests.support.cloudformation.deployments import Bastion, list_critical, start_update
 from tests.support.cloudformation.fake import NESTED, FakeStack
 
 Scanner = Callable[..., list[Any]]

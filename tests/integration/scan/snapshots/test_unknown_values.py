@@ -29,9 +29,9 @@ from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.mask import get_nested_value
 from scan_stack.comparison import Comparison, build_report
 from scan_stack.context import ScanContext
-from tests.integration.scan.test_source_parity import (
+from tests.support.paths import ROOT
+from tests.support.recordings.readbacks import (
     CORPUS,
-    ROOT,
     change,
     load_cases,
     needs_corpus,

@@ -17,7 +17,7 @@ from driftwarden.remediation.write import update as update_module
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.services.rds.reboots import REBOOT as REBOOT_STEP
-from tests.unit.remediation.write.test_safety_rules import Stubs, UnsafeUpdate
+from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate
 
 
 def make_record(kind: str, physical_id: str, **properties: Any) -> ResourceState:

@@ -2,68 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import (
     NotComparedCause,
-    Path,
     Properties,
     ResourceState,
 )
-from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.remediation.model.digest import compute_live_digest
-from driftwarden.remediation.model.plan import PlannedResource, RefusalKind, RefusedResource
-from driftwarden.remediation.plan.planner import ResolvedStep, ResourcePlan, plan_resource
+from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
+from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import resolve_baseline
+from tests.support.reverts.planning import expect_refusal, expect_resolved, expect_step, plan_subject
 from tests.support.scanners import make_scanner, rescan_offline
-
-
-def plan_subject(
-    resource_type: str,
-    live: Properties,
-    *,
-    observed: Properties | None = None,
-    template: Properties | None = None,
-    siblings: Sequence[ResourceState] = (),
-    leaves: tuple[Path, ...] = (),
-    undeclared: UndeclaredMode = "report",
-    ignored: Sequence[str] = (),
-    **fields: Any,
-) -> ResourcePlan:
-    record = ResourceState(
-        logical_id="Subject",
-        resource_type=resource_type,
-        physical_id="subject",
-        properties=template if template is not None else observed or {},
-        observed=observed,
-        no_echo_leaves=leaves,
-        **fields,
-    )
-    scanner = make_scanner(record, siblings, undeclared)
-    rules = "".join(f'[[ignore]]\nlogical_id = "*"\npath = "{path}"\nreason = "known"\n' for path in ignored)
-    settings = ScanSettings(undeclared=undeclared, ignore=parse_rules(rules))
-    return plan_resource(rescan_offline(scanner, record, live, settings), scanner, settings)
-
-
-def expect_resolved(planned: ResourcePlan) -> ResolvedStep:
-    assert planned[0], planned
-    return planned[0]
-
-
-def expect_step(planned: ResourcePlan) -> PlannedResource:
-    return expect_resolved(planned).step
-
-
-def expect_refusal(planned: ResourcePlan) -> RefusedResource:
-    step, (refusal,) = planned
-    assert step is None
-    return refusal
 
 
 def list_refusals(planned: ResourcePlan) -> list[RefusedResource]:

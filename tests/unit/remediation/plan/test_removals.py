@@ -2,49 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.model.plan import PlannedRemoval
-from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.scan.stack import ScanSettings
 from tests.support.compare.siblings import SIBLING_CASES, SiblingCase
-from tests.support.scanners import make_scanner, rescan_offline
-
-
-def plan_subject_removal(
-    resource_type: str,
-    live: dict[str, Any],
-    *,
-    observed: dict[str, Any] | None = None,
-    template: dict[str, Any] | None = None,
-    siblings: Sequence[ResourceState] = (),
-) -> ResolvedRemoval | None:
-    record = ResourceState(
-        logical_id="Subject",
-        resource_type=resource_type,
-        physical_id="subject",
-        properties=template or {},
-        observed=observed,
-    )
-    scanner = make_scanner(record, siblings, "report")
-    with patch(
-        "driftwarden.remediation.plan.items.SafeguardFinder.find", return_value=None
-    ):  # It reads from AWS.
-        return plan_removal(rescan_offline(scanner, record, live, ScanSettings()), scanner)
-
-
-def list_removals(resource_type: str, live: dict[str, Any], **state: Any) -> dict[str, PlannedRemoval]:
-    """Return the planned removals by dotted path."""
-    planned = plan_subject_removal(resource_type, live, **state)
-    return {item.path: item for item in planned.removal.items} if planned else {}
+from tests.support.reverts.planning import list_removals, plan_subject_removal
 
 
 def make_sibling(owned: SiblingCase) -> ResourceState:

@@ -22,8 +22,8 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.evaluate.mentions import StackNames
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
+from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 from tests.support.scanners import REF, make_record, make_scanner
-from tests.unit.remediation.conftest import CLIENTS, NO_DELAYS, Requests
 
 ACCOUNT = "111122223333"
 HERE = f"eu-west-1:{ACCOUNT}"

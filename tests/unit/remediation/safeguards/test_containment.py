@@ -19,8 +19,8 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.reports.next_steps import StackCommands
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
+from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 from tests.support.scanners import REF, make_record, make_scanner, rescan_offline
-from tests.unit.remediation.conftest import CLIENTS, NO_DELAYS, Requests
 
 MANAGED = "arn:aws:iam::aws:policy/"
 ROLE = "arn:aws:iam::111122223333:role/"

@@ -24,9 +24,9 @@ from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
+from tests.support.reverts.stubs import Requests
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table
-from tests.unit.remediation.conftest import Requests
 
 Stubs = tuple[Requests, dict[str, Any]]
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from tests.unit.remediation.plan.test_plan import expect_step, plan_subject
+from tests.support.reverts.planning import expect_step, plan_subject
 
 GROUP = "AWS::AutoScaling::AutoScalingGroup"
 TARGET_GROUPS = [f"arn:aws:elasticloadbalancing:eu-west-1:111122223333:targetgroup/{n}/1" for n in "ab"]

@@ -26,9 +26,9 @@ from driftwarden.remediation.safeguards.snapshot_values import (
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.stack import ScanSettings
+from tests.support.reverts.planning import expect_refusal, expect_resolved
 from tests.support.scanners import make_scanner, rescan_offline
 from tests.support.tables import table
-from tests.unit.remediation.plan.test_plan import expect_refusal, expect_resolved
 
 QUEUE, FUNCTION, BUCKET = "AWS::SQS::Queue", "AWS::Lambda::Function", "AWS::S3::Bucket"
 BALANCER = "AWS::ElasticLoadBalancingV2::LoadBalancer"

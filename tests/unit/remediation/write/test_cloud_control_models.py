@@ -18,7 +18,7 @@ from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from tests.support.reverts.patches import apply_operations
-from tests.unit.remediation.plan.test_plan import expect_refusal, expect_step, plan_subject
+from tests.support.reverts.planning import expect_refusal, expect_step, plan_subject
 
 Json = dict[str, Any]
 

@@ -15,7 +15,7 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.unit.remediation.conftest import NO_DELAYS, Requests
+from tests.support.reverts.stubs import NO_DELAYS, Requests
 
 KIND = "AWS::Athena::WorkGroup"
 Stubs = tuple[Requests, dict[str, Any]]

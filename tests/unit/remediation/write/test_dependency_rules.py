@@ -13,7 +13,7 @@ from driftwarden.remediation.write import dependents
 from driftwarden.remediation.write.dependents import CompleteUpdate
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.spec.dependencies import Dependency, follows
-from tests.unit.remediation.write.test_dependents import plan_alarm
+from tests.support.reverts.alarms import plan_alarm
 
 Complete = Callable[..., CompleteUpdate]
 

@@ -9,28 +9,22 @@ import pytest
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.messages.fields import build_plan_entries
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.text import list_item_notes
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.services.cloudfront.dependencies import LEGACY_CERTIFICATE_FIELDS
 from driftwarden.resources.spec.types import ResourceType
-from tests.unit.remediation.plan.test_plan import expect_resolved, expect_step, plan_subject
-from tests.unit.remediation.plan.test_removals import list_removals
-from tests.unit.remediation.write.test_safety_rules import nest
+from tests.support.reverts.alarms import ALARM, plan_alarm
+from tests.support.reverts.planning import expect_resolved, expect_step, list_removals, plan_subject
+from tests.support.reverts.unsafe_updates import nest
 
-ALARM = "AWS::CloudWatch::Alarm"
 TARGET_GROUP = "AWS::ElasticLoadBalancingV2::TargetGroup"
 NOTE = "also removes DatapointsToAlarm (now 3), because it cannot exceed EvaluationPeriods"
 
 
 pytestmark = pytest.mark.usefixtures("skip_writers")
-
-
-def plan_alarm(datapoints: int = 3, **options: Any) -> PlannedResource:
-    live = {"EvaluationPeriods": 5, "DatapointsToAlarm": datapoints}
-    return expect_step(plan_subject(ALARM, live, observed={"EvaluationPeriods": 2}, **options))
 
 
 @pytest.mark.parametrize("api", ["sdk", "cc-api"])

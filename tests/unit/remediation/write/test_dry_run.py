@@ -20,8 +20,8 @@ from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.stack import ScanSettings
+from tests.support.reverts.stubs import Requests
 from tests.support.scanners import make_record, make_scanner, rescan_offline
-from tests.unit.remediation.conftest import Requests
 
 ROLE = "arn:aws:iam::111122223333:role/orders"
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/a"

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.resources.services.s3.rules import lifecycle_rule, replication_rule
-from tests.unit.remediation.conftest import Requests, RunUpdate
+from tests.support.reverts.stubs import Requests, RunUpdate
 
 SUBSCRIPTION = "AWS::SNS::Subscription"
 DATABASE = "AWS::RDS::DBInstance"

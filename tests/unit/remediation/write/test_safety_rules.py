@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from functools import reduce
 from itertools import product
 from typing import Any, Final
 
@@ -12,20 +10,14 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ResourceState
 from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
 from driftwarden.remediation.write import update as update_module
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.context import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
-from tests.unit.remediation.conftest import CLIENTS, NO_DELAYS, Requests
+from tests.support.reverts.unsafe_updates import Stubs, UnsafeUpdate, make_record, nest
 
-Stubs = tuple[Requests, dict[str, Any]]
 both_apis = pytest.mark.parametrize("api", ["sdk", "cc-api"])
 
 SAMPLES: Final[tuple[Any, ...]] = (
@@ -52,22 +44,12 @@ SAMPLES: Final[tuple[Any, ...]] = (
 """Values among which every conditional rule finds a (desired, live) pair that triggers it."""
 
 
-def make_record(kind: str, api: str, physical_id: str = "id") -> ResourceState:
-    return ResourceState(
-        logical_id="Subject", resource_type=kind, physical_id=physical_id, properties={}, provisioned_by=api
-    )
-
-
 def iter_rules(name: str) -> Iterator[Any]:
     for spec in list_types():
         for path, prop in spec.properties.items():
             if rule := getattr(prop, name):
                 warning = RevertWarning(rule) if isinstance(rule, str) else rule
                 yield pytest.param(spec.name, path, warning, id=f"{spec.name} {path}")
-
-
-def nest(path: str, value: Any) -> Any:
-    return reduce(lambda inner, name: {name: inner}, reversed(path.split(".")), value)
 
 
 def build_trigger(path: str, rule: RevertWarning) -> tuple[DesiredProperties, dict[str, Any]]:
@@ -102,30 +84,6 @@ def test_refusal_blocks_both_apis(kind: str, path: str, rule: RevertWarning) -> 
     )
     name = path.partition(".")[0]
     assert cloud_control[name] == sdk[name]
-
-
-@dataclass(frozen=True)
-class UnsafeUpdate:
-    kind: str
-    message: str
-    desired: dict[str, Any]
-    main: dict[str, Any] = field(default_factory=dict)
-    live: dict[str, Any] = field(default_factory=dict)
-    physical_id: str = "a|b|c"
-
-    def build(self, api: str) -> UpdateContext:
-        access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
-        context = create_read_context(make_record(f"AWS::{self.kind}", api, self.physical_id), access, {})
-        if api == "sdk":
-            context.responses["main"] = self.main
-        return UpdateContext(
-            context,
-            clients=CLIENTS,
-            desired=self.desired,
-            live=self.live,
-            drifted=frozenset(self.desired),
-            timeouts=NO_DELAYS,
-        )
 
 
 PENDING: Final = {"PendingModifiedValues": {"EngineVersion": "17.2"}}

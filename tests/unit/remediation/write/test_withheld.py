@@ -25,7 +25,7 @@ from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets.placeholders import iter_placeholders
-from tests.unit.remediation.conftest import CLIENTS, NO_DELAYS, Requests
+from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
 PLACEHOLDER_VALUES = {

@@ -14,7 +14,7 @@ from driftwarden.remediation.write.writes import find_unwritable_reason
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
-from tests.unit.remediation.conftest import Requests, RunUpdate
+from tests.support.reverts.stubs import Requests, RunUpdate
 
 URL = "https://queue"
 

@@ -12,7 +12,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import sarif
 from driftwarden.reports.formats.csv import render as render_csv
-from tests.unit.reports.formats.conftest import make_finding, make_view
+from tests.support.reports.views import make_finding, make_view
 
 
 def make_hostile_view(text: str) -> ScanReport:

@@ -18,7 +18,7 @@ from tests.support.reports.html_assertions import (
     assert_self_contained,
     assert_strict_csp,
 )
-from tests.unit.reports.formats.conftest import make_finding, make_view
+from tests.support.reports.views import make_finding, make_view
 
 
 def render(*scans: ScanReport) -> str:

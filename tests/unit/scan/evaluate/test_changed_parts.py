@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SeverityLevel
-from tests.unit.remediation.plan.test_plan import expect_resolved, plan_subject
-from tests.unit.scan.evaluate.test_exceptions import FUNCTION, ignore, is_quiet, scan
-from tests.unit.scan.test_elements import SECRET, pair
+from tests.support.reverts.planning import expect_resolved, plan_subject
+from tests.support.scan.elements import SECRET, pair
+from tests.support.scan.ignore_rules import FUNCTION, ignore, is_quiet, scan
 
 TASK = "ECS::TaskDefinition"
 CONTAINERS = "ContainerDefinitions"

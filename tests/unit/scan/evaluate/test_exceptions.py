@@ -21,13 +21,13 @@ from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.rule_checks import list_rule_ids, rate_rule
 from tests.support.paths import ROOT
+from tests.support.scan.elements import GROUP, MANAGED, SECRET, pair, rule
+from tests.support.scan.ignore_rules import FUNCTION, ignore, is_quiet, scan
 from tests.support.scanners import make_record, scan_offline
-from tests.unit.scan.test_elements import GROUP, MANAGED, SECRET, pair, rule
 
 GUIDE = (ROOT / "docs/guides/ignore-rules.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"```toml\n(.*?)```", GUIDE.partition("\n## Recipes\n")[2], re.DOTALL)
 RECIPES = "".join(sorted(BLOCKS, key=lambda block: not block.startswith("trusted_accounts")))
-FUNCTION = "Lambda::Function"
 LAYER = "arn:aws:lambda:us-east-1:464622532012:layer:Datadog-Extension:65"
 FORWARDER = "arn:aws:lambda:us-east-1:111122223333:function:datadog-forwarder"
 ARCHIVE = "arn:aws:logs:us-east-1:444455556666:destination:archive"
@@ -50,20 +50,6 @@ def records(*values: str) -> Any:
 
 def move_to_other_account(arn: str) -> str:
     return re.sub(r"\d{12}", "999900001111", arn)
-
-
-def scan(kind: str, name: str, before: Any, after: Any, rules: str = "") -> StackReport:
-    declared, live = ({} if side is ABSENT else {name: side} for side in (before, after))
-    return scan_offline((make_record(kind, declared, declared), live), rules=rules)[0]
-
-
-def is_quiet(report: StackReport) -> bool:
-    assert report.findings
-    return all(finding.suppression for finding in report.findings)
-
-
-def ignore(path: str, more: str = "") -> str:
-    return f"[[ignore]]\nlogical_id = 'It'\npath = '{path}'\nreason = 'another tool'\n{more}\n"
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY
 from driftwarden.scan.read.scheduler import MAX_ACTIVE_THREADS
-from tests.benchmarks.floor import DurationLowerBound
+from tests.support.scan.lower_bound import DurationLowerBound
 
 
 def test_quota_bound_applies_beyond_burst() -> None:

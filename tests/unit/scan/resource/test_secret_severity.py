@@ -16,8 +16,8 @@ from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from tests.support.scan.captures import SOURCES, WatchedResource
+from tests.support.scan.harmful_changes import CASES, PROTECTIONS, build_properties
 from tests.support.scanners import make_record
-from tests.unit.scan.test_harmful_changes import CASES, PROTECTIONS, build_properties
 
 VENDOR = "arn:aws:iam::444455556666:role/planted-vendor"
 OTHER = "arn:aws:iam::999999999999:role/planted-other"

@@ -2,38 +2,25 @@
 
 from __future__ import annotations
 
-import json
 import math
-from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
 from botocore.session import get_session
 
-from driftwarden.aws.clients import Clients
-from driftwarden.core.findings import Finding
-from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.core.redacted import NO_PATH
 from driftwarden.resources.registry import list_types
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
-from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS, EventHistory
+from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS
 from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
 from driftwarden.scan.cloudtrail.marks import RegionMarks
-from tests.support.findings.timelines import make_drifted
-from tests.support.reports.builders import make_report
+from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, NOW, QUEUE, TIMEOUT, URL, FakeCloudTrail
 
-ACCOUNT = "111122223333"
 SINCE = "2026-03-01T01:02:00Z"
-URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
-QUEUE = "AWS::SQS::Queue"
-TIMEOUT = replace(make_report(make_drifted(aws=120)).findings[0], logical_id="Orders")
-NOW = "2026-03-01T12:00:00Z"
-DENIED = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
 SSO = {
     "type": "AssumedRole",
     "arn": "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_0a1b2c/ann@shop.example",
@@ -54,48 +41,6 @@ def make_event(**more: Any) -> dict[str, Any]:
         "readOnly": False,
         **more,
     }
-
-
-class FakeCloudTrail:
-    """A CloudTrail client with the pages of each lookup attribute. Those of `endless` never end."""
-
-    def __init__(self, *records: Any, endless: str = "", **pages: Any) -> None:
-        self.pages, self.endless = {"ReadOnly": [records], **pages}, endless.split()
-        self.requests: list[dict[str, Any]] = []
-        self.marks: list[RegionMarks] = []
-        self.deadline = math.inf
-
-    @property
-    def windows(self) -> list[str]:
-        return [f"{r['StartTime']:%T}-{r['EndTime']:%T}" for r in self.requests]
-
-    def lookup_events(self, **arguments: Any) -> Any:
-        self.requests.append(arguments)
-        key, number = arguments["LookupAttributes"][0]["AttributeKey"], int(arguments.get("NextToken", 0))
-        page, *rest = self.pages.get(key, [])[number:] or [[]]
-        if isinstance(page, Exception):
-            raise page
-        more = {"NextToken": str(number + 1)} if rest or key in self.endless else {}
-        return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in page], **more}
-
-    def create_attributor(self, names: Sequence[str] = ("Orders",), *triggers: Any) -> Attributor:
-        records = {
-            name: ResourceState(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
-            for name in names
-        }
-        origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
-        clients = cast(Clients, SimpleNamespace(account_id=ACCOUNT, retrying_client=lambda *_: self))
-        return Attributor(
-            state=StackState(ref=StackRef("Shop", "us-east-1"), version=8, records=records, origin=origin),
-            findings=[replace(TIMEOUT, logical_id=name) for name in names],
-            events=EventHistory(clients, self.deadline, lambda: self.marks),
-            triggers={"Orders": list(map(parse_write_event, triggers))},
-        )
-
-    def look_up(
-        self, *triggers: Any, finding: Finding = TIMEOUT, since: str = "", previous: Any = None
-    ) -> Any:
-        return self.create_attributor(["Orders"], *triggers).find_author(finding, since, NOW, str, previous)
 
 
 @pytest.fixture(autouse=True)

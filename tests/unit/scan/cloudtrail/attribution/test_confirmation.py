@@ -22,7 +22,7 @@ from tests.support.scan.cloudtrail_records import (
     build_role_session,
     build_service_update,
 )
-from tests.unit.scan.cloudtrail.attribution.test_attribution import ACCOUNT, DENIED, FakeCloudTrail
+from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, FakeCloudTrail
 
 SEEN = "2026-03-01T12:00:00Z"
 SECRET = "planted-secret-7f3a"

@@ -10,47 +10,8 @@ import pytest
 from driftwarden.remediation.permissions.actions import list_write_actions
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.scan.cloudtrail.attribution.operations import is_configuration_change
+from tests.support.scan.traffic import TRAFFIC
 
-TRAFFIC = [
-    "athena:StartQueryExecution",
-    "autoscaling:CompleteLifecycleAction",
-    "backup:StartBackupJob",
-    "batch:SubmitJob",
-    "cloudfront:CreateInvalidation2020_05_31",
-    "codebuild:StartBuild",
-    "codepipeline:StartPipelineExecution",
-    "cognito-idp:AdminCreateUser",
-    "cognito-idp:AdminInitiateAuth",
-    "cognito-idp:InitiateAuth",
-    "cognito-idp:RespondToAuthChallenge",
-    "config:PutEvaluations",
-    "dynamodb:CreateBackup",
-    "ec2:CreateNetworkInterface",
-    "ec2:RunInstances",
-    "ecr:CompleteLayerUpload",
-    "ecr:InitiateLayerUpload",
-    "ecr:PutImage",
-    "ecr:UploadLayerPart",
-    "ecs:RunTask",
-    "ecs:StopTask",
-    "ecs:SubmitTaskStateChange",
-    "glue:BatchCreatePartition",
-    "glue:StartJobRun",
-    "kms:RetireGrant",
-    "logs:CreateLogStream",
-    "rds:CreateDBSnapshot",
-    "ssm:PutInventory",
-    "ssm:SendCommand",
-    "ssm:StartSession",
-    "ssm:UpdateInstanceAssociationStatus",
-    "ssm:UpdateInstanceInformation",
-    "states:SendTaskHeartbeat",
-    "states:SendTaskSuccess",
-    "states:StartExecution",
-    "sts:AssumeRole",
-    "sts:AssumeRoleWithSAML",
-    "sts:AssumeRoleWithWebIdentity",
-]
 CHANGES = [
     "backup:DeleteBackupVault",
     "cloudtrail:StopLogging",

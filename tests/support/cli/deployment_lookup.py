@@ -1,0 +1,37 @@
+"""Record and deny the requests with which the CLI looks for the deployment."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from botocore.client import BaseClient
+from botocore.exceptions import ClientError
+
+OUTPUTS = {"DriftwardenDeployment": "Driftwarden", "ReportsBucket": "reports", "ControlBucket": "control"}
+
+
+def deny(operation: str) -> ClientError:
+    return ClientError({"Error": {"Code": "AccessDenied", "Message": "denied"}}, operation)
+
+
+class Requests:
+    """Records each request as (operation, region, parameters). `fail` returns the error of one, if any."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.sent: list[tuple[str, str, Any]] = []
+        self.fail: Callable[[str, str, Any], Any] = lambda *_: None
+        original = BaseClient._make_api_call
+
+        def call(client: Any, operation: str, params: Any) -> Any:
+            self.sent.append((operation, client.meta.region_name, params))
+            if error := self.fail(*self.sent[-1]):
+                raise error
+            return original(client, operation, params)
+
+        monkeypatch.setattr(BaseClient, "_make_api_call", call)
+
+    def pop_searched_regions(self) -> list[str]:
+        sent, self.sent = self.sent, []
+        return sorted(region for _, region, params in sent if params.get("StackName") == "Driftwarden")

@@ -1,0 +1,32 @@
+"""A deployment on moto for `driftwarden doctor` to check."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+import boto3
+
+from tests.support.cli.stacks import ACCOUNT, REGION
+
+TOPICS = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
+INBOX = f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox"
+
+
+def create_stack(
+    name: str, description: str = "Driftwarden: test", topics: Sequence[str] = (), **outputs: Any
+) -> None:
+    template = {
+        "Description": description,
+        "Resources": {
+            topic: {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": topic}} for topic in topics
+        },
+        "Outputs": {key: {"Value": value} for key, value in outputs.items()},
+    }
+    boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=json.dumps(template))
+
+
+def get_subscription(topic: str) -> str:
+    (entry,) = boto3.client("sns").list_subscriptions_by_topic(TopicArn=TOPICS + topic)["Subscriptions"]
+    return str(entry["SubscriptionArn"])

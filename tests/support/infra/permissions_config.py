@@ -1,0 +1,51 @@
+"""The configuration whose roles the IAM simulator evaluates."""
+
+from __future__ import annotations
+
+from tests.support.infra.simulator import REGION
+from tests.support.infra.update_targets import arn
+
+ROLE = arn("iam:role/service-role/worker")
+EXTRA = ["iam:PassRole", "lambda:PutProvisionedConcurrencyConfig"]
+REVERTS = f"revert = true\nextra_write_actions = {EXTRA}\npass_roles = ['{ROLE}']"
+ORGANIZATION, UNIT = "o-abcdefghij", "ou-abcd-11111111"
+CONFIG = f"""
+[defaults]
+deployment = "Driftwarden-staging"
+[[stacks]]
+name = "Default"
+region = "{REGION}"
+watch_events = true
+{REVERTS}
+[[stacks]]
+name = "Configured"
+region = "us-gov-east-1"
+resource_types = ["AWS::IAM::Role"]
+extra_read_actions = ["ssm:GetParameter"]
+secrets = ["{arn("ssm:parameter/listed")}", "{arn("secretsmanager:secret:listed")}"]
+secret_kms_key_arns = ["{arn("kms:key/listed")}"]
+[[stacks]]
+name = "Member"
+region = "{REGION}"
+role_arn = "{arn("iam:role/driftwarden-reader")}"
+revert_role_arn = "{arn("iam:role/driftwarden-reverter")}"
+extra_read_actions = ["glue:GetPartitions"]
+{REVERTS}
+[[stacks]]
+name = "Default"
+region = "{REGION}"
+source = "cloudformation"
+resource_types = ["AWS::SQS::Queue"]
+revert = true
+[[fleets]]
+name = "all"
+source = "cloudformation"
+extra_read_actions = ["glue:GetPartitions"]
+{REVERTS}
+[[fleets]]
+name = "organization"
+organization_id = "{ORGANIZATION}"
+revert_units = ["{UNIT}"]
+revert = true
+extra_write_actions = ["iot:UpdateThing"]
+"""

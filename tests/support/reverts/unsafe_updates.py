@@ -1,0 +1,50 @@
+"""Describe an update that the rules of a resource type must refuse or check."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import reduce
+from typing import Any
+
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.scan.read.api import create_read_context
+from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
+
+Stubs = tuple[Requests, dict[str, Any]]
+
+
+def make_record(kind: str, api: str, physical_id: str = "id") -> ResourceState:
+    return ResourceState(
+        logical_id="Subject", resource_type=kind, physical_id=physical_id, properties={}, provisioned_by=api
+    )
+
+
+def nest(path: str, value: Any) -> Any:
+    return reduce(lambda inner, name: {name: inner}, reversed(path.split(".")), value)
+
+
+@dataclass(frozen=True)
+class UnsafeUpdate:
+    kind: str
+    message: str
+    desired: dict[str, Any]
+    main: dict[str, Any] = field(default_factory=dict)
+    live: dict[str, Any] = field(default_factory=dict)
+    physical_id: str = "a|b|c"
+
+    def build(self, api: str) -> UpdateContext:
+        access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
+        context = create_read_context(make_record(f"AWS::{self.kind}", api, self.physical_id), access, {})
+        if api == "sdk":
+            context.responses["main"] = self.main
+        return UpdateContext(
+            context,
+            clients=CLIENTS,
+            desired=self.desired,
+            live=self.live,
+            drifted=frozenset(self.desired),
+            timeouts=NO_DELAYS,
+        )
