@@ -14,6 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id, find_stack
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.listing import is_valid_ref
 from driftwarden.reports.formats import FORMATS
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import REFERENCE, ShopStack, drift, edit, get_changes, queue, run, shop
 
 __all__ = ["queue", "shop"]
@@ -23,7 +24,7 @@ TIMEOUT = compute_finding_id(SHOP, "Orders", "VisibilityTimeout")
 TOKENS = [f"ghp_{letter}7Qx2LmZ9vT4kR8sW1nY5cH3jF6dP0uGe2Ba" for letter in "AB"]
 
 
-def test_id_is_the_same_in_every_output(harness: Any, queue: ShopStack) -> None:
+def test_id_is_the_same_in_every_output(harness: ScannerHarness, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     assert [finding["id"] for finding in queue.scan()["findings"]] == [TIMEOUT]
     (alert,) = harness.alerts()
@@ -34,7 +35,9 @@ def test_id_is_the_same_in_every_output(harness: Any, queue: ShopStack) -> None:
 
 
 @pytest.mark.parametrize("action", ["--accept", "--revert"])
-def test_id_alone_selects_one_finding_of_one_stack(action: str, harness: Any, queue: ShopStack) -> None:
+def test_id_alone_selects_one_finding_of_one_stack(
+    action: str, harness: ScannerHarness, queue: ShopStack
+) -> None:
     edit(queue, VisibilityTimeout=5, DelaySeconds=9)
     queue.scan()
     source = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
@@ -75,7 +78,7 @@ def test_short_id_still_finds_the_complete_one(queue: ShopStack) -> None:
     assert [e["findingId"] for e in run("history", TIMEOUT[:21], "--json").reports["events"]] == [TIMEOUT]
 
 
-def test_history_completes_the_short_ids_of_earlier_events(harness: Any, queue: ShopStack) -> None:
+def test_history_completes_the_short_ids_of_earlier_events(harness: ScannerHarness, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     queue.scan()
     (key,) = (key for key in harness.stored() if key.startswith("events/"))
@@ -102,7 +105,7 @@ def test_id_does_not_depend_on_a_secret_in_the_path(queue: ShopStack) -> None:
     assert (first, list(first)) == (second, ["Tags.***"])
 
 
-def test_id_of_a_masked_key_stays_with_its_entry(harness: Any, queue: ShopStack) -> None:
+def test_id_of_a_masked_key_stays_with_its_entry(harness: ScannerHarness, queue: ShopStack) -> None:
     (old,) = set_tags(queue, {TOKENS[1]: "old"}).values()
     harness.alerts()
     ids = set_tags(queue, {TOKENS[0]: "new", TOKENS[1]: "old"})

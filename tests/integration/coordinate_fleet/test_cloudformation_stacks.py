@@ -19,13 +19,13 @@ from tests.support.handlers.change_events import (
     make_write_event,
 )
 from tests.support.handlers.fleet import OWN_READER_ARN, FleetHarness
-from tests.support.handlers.scanner import ACCOUNT, build_state_key
+from tests.support.handlers.scanner import ACCOUNT, ScannerHarness, build_state_key
 
 
 class Shop:
     """A CloudFormation stack with one queue, in an account without a cdkd bucket."""
 
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def __init__(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         self.harness = harness
         self.cloudformation = FakeCloudFormation(monkeypatch)
         self.url = harness.sqs.create_queue(QueueName="orders", Attributes={"DelaySeconds": "1"})["QueueUrl"]
@@ -54,7 +54,7 @@ class Shop:
 
 
 @pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Shop:
+def shop(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> Shop:
     return Shop(harness, monkeypatch)
 
 

@@ -150,7 +150,7 @@ def test_a_run_without_subscribers_completes_and_its_alerts_stay_due(fleet: Flee
     assert fleet.harness.alerts() == []
 
 
-def test_a_scheduled_run_sends_one_heartbeat(fleet: FleetHarness, heartbeats: Any) -> None:
+def test_a_scheduled_run_sends_one_heartbeat(fleet: FleetHarness, heartbeats: Mock) -> None:
     for account in ACCOUNTS:
         fleet.deploy(account, "Shop")
     fleet.run()

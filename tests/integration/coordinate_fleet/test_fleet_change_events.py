@@ -31,7 +31,7 @@ from tests.support.handlers.fleet import (
     FleetHarness,
     build_role_arn,
 )
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 MEMBER = ACCOUNTS[0]
 CLOCK_USERS = (
@@ -47,7 +47,7 @@ CLOCK_USERS = (
 class EventFleet(FleetHarness):
     """A fleet of one stack on a simulated clock. `history` has the records that LookupEvents returns."""
 
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def __init__(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         super().__init__(harness)
         self.changes = ChangeEventHarness(harness, monkeypatch)
         self.table["role_arns"] = [build_role_arn(MEMBER)]
@@ -143,7 +143,7 @@ class EventFleet(FleetHarness):
 
 
 @pytest.fixture
-def fleet(harness: Any, monkeypatch: pytest.MonkeyPatch) -> EventFleet:
+def fleet(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> EventFleet:
     """The fleet after its first run. The stack's daily scan is not within the next four hours."""
     monkeypatch.setattr(process_change_events.routing, "_cache", {})
     variables = {"OWN_READER_ARN": OWN_READER_ARN, "METRICS": "none"}

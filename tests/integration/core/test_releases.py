@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 
@@ -36,6 +35,7 @@ from scripts.generate.json_schemas import DOCUMENT_MODELS
 from tests.support.handlers.fleet import ACCOUNTS, FleetHarness, fleet
 from tests.support.handlers.member_account import MemberAccount, account
 from tests.support.handlers.organization import FIRST, SECOND, Organization, organization
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.sources import SOURCES
 from tests.support.stored_objects import (
     DIRECTORY,
@@ -149,7 +149,7 @@ def test_account_that_any_release_found_inaccessible_is_alerted_once(
     assert account.scan_all() == []
 
 
-def test_unconfirmed_reverts_keep_unknown_fields(harness: Any) -> None:
+def test_unconfirmed_reverts_keep_unknown_fields(harness: ScannerHarness) -> None:
     def save(logical_id: str) -> None:
         now = format_timestamp(datetime.now(UTC))
         revert = UnconfirmedRevert(logical_id=logical_id, path=("Tags",), applied_at=now, due_at=now)

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.support.memory.memory_aws import _error
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.tool_estate import MemoryAccount, build_scaling_group, build_service
 
 NIGHT = {"MinSize": 0, "MaxSize": 0, "DesiredCapacity": 0}
@@ -100,7 +100,7 @@ def test_action_that_cannot_be_listed_explains_nothing(
 ) -> None:
     def deny(operation: str, _: Any) -> None:
         if operation == "DescribeScheduledActions":
-            raise _error("AccessDenied")
+            raise build_client_error("AccessDenied")
 
     account.get("Shop", "Group").update(Schedules=[GROUP_ACTION], MinSize=0)
     monkeypatch.setattr(account, "_check_fault", deny)

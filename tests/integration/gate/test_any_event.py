@@ -20,6 +20,7 @@ from record_decision.inputs import CancellationInput, DecisionInput
 from runtime.function import ScannerEnvironment
 from runtime.gate import FindingsRequest, RevertRequest, parse_input
 from runtime.scan_event import ScanEvent, parse_event
+from tests.support.gate.harness import GateHarness
 
 SCAN: dict[str, Any] = {
     "stack": "Shop",
@@ -114,7 +115,7 @@ def test_any_gate_input_is_parsed_or_rejected(model: Any, given: Any) -> None:
     st.sampled_from(STEPS),
 )
 def test_any_unverified_invocation_is_rejected_without_writes(
-    gate: Any, module: Any, event: Any, step: str
+    gate: GateHarness, module: Any, event: Any, step: str
 ) -> None:
     if isinstance(event, dict) and event.get("step") == "plan":
         event["step"] = step

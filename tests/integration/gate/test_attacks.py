@@ -19,11 +19,12 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
     UsageError,
 )
+from tests.support.gate.harness import GateHarness
 from tests.support.gate.step_functions import DECIDE, REVERT, RUN
 
 
 @pytest.fixture
-def plan(gate: Any) -> dict[str, Any]:
+def plan(gate: GateHarness) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
     pending: dict[str, Any] = gate.plan()
@@ -48,21 +49,21 @@ def make_decision(plan: dict[str, Any], *resources: str, by: str = "d-1") -> dic
     }
 
 
-def forge(gate: Any, key: str, document: dict[str, Any]) -> None:
+def forge(gate: GateHarness, key: str, document: dict[str, Any]) -> None:
     """Write to the bucket as a principal that bypasses its policy."""
     gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(document))
 
 
-def receive_notification_kinds(gate: Any) -> list[str]:
+def receive_notification_kinds(gate: GateHarness) -> list[str]:
     return [json.loads(notification["Message"])["kind"] for notification in gate.harness.alerts()]
 
 
-def is_unmodified(gate: Any) -> bool:
+def is_unmodified(gate: GateHarness) -> bool:
     return not gate.calls.writes and (gate.live("Orders"), gate.live("Returns")) == (120, 120)
 
 
 class TestDirectRecorderInvocation:
-    def call(self, gate: Any, plan: dict[str, Any], execution: str, **extra: Any) -> Any:
+    def call(self, gate: GateHarness, plan: dict[str, Any], execution: str, **extra: Any) -> Any:
         forged = {"planId": plan["planId"], "decision": "approve", "reason": "forged", "decidedBy": "boss"}
         event = {"step": "decide", "execution": execution, "decision": forged, **extra}
         return gate.call(record_decision.handler, event)
@@ -72,26 +73,26 @@ class TestDirectRecorderInvocation:
         [f"{DECIDE}:never-started", "arn:aws:states:us-east-1:123456789012:execution:Mine:x", "x", "../"],
     )
     def test_unknown_execution_is_rejected_and_reported(
-        self, gate: Any, plan: dict[str, Any], execution: str
+        self, gate: GateHarness, plan: dict[str, Any], execution: str
     ) -> None:
         with pytest.raises(UnverifiedInvocationError):
             self.call(gate, plan, execution)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
         assert receive_notification_kinds(gate) == ["callRefused"]
 
-    def test_ended_execution_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_ended_execution_is_rejected(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         ended = gate.states.start(f"{DECIDE}:old", {"planId": plan["planId"], "decision": "approve"})
         gate.states.end(ended, "SUCCEEDED")
         with pytest.raises(UnverifiedInvocationError, match="not running"):
             self.call(gate, plan, ended)
         assert gate.list_documents("decisions") == []
 
-    def test_revert_execution_cannot_approve(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_revert_execution_cannot_approve(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         request_arn = gate.request({"planId": plan["planId"], "decision": "approve", "reason": "let me"})
         with pytest.raises(UnverifiedInvocationError):
             self.call(gate, plan, request_arn)
 
-    def test_execution_input_overrides_event(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_execution_input_overrides_event(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         running = gate.states.start(
             f"{DECIDE}:no", {"planId": plan["planId"], "decision": "reject", "reason": "not now"}
         )
@@ -105,7 +106,9 @@ class TestDirectRecorderInvocation:
 
 
 class TestDirectExecutorInvocation:
-    def test_forged_decision_is_rejected_while_run_waits(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_forged_decision_is_rejected_while_run_waits(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         run = {**gate.run(plan), "decision": {"decision": "approve", "execution": "x", "digest": "0" * 64}}
         with pytest.raises(UnverifiedInvocationError, match="is not in state Execute"):
@@ -113,7 +116,7 @@ class TestDirectExecutorInvocation:
         assert is_unmodified(gate)
         assert receive_notification_kinds(gate) == ["callRefused"]
 
-    def test_widened_decision_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_widened_decision_is_rejected(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         (recorded,) = gate.list_documents("decisions")
         forge(gate, f"decisions/{plan['planId']}/1.json", {**recorded, "removals": ["Orders"]})
@@ -122,14 +125,16 @@ class TestDirectExecutorInvocation:
         assert is_unmodified(gate)
         assert receive_notification_kinds(gate) == ["callRefused"]
 
-    def test_overwritten_rejection_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_overwritten_rejection_is_not_executed(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
         forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_matching_digest_without_approver_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_matching_digest_without_approver_is_rejected(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         """Simulates a stolen task token."""
         from driftwarden.remediation.model.digest import compute_digest
 
@@ -146,7 +151,7 @@ class TestDirectExecutorInvocation:
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_approval_of_earlier_run_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_approval_of_earlier_run_is_rejected(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         (recorded,) = gate.list_documents("decisions")
         description = gate.states.executions[recorded["execution"]]
@@ -156,7 +161,9 @@ class TestDirectExecutorInvocation:
         assert is_unmodified(gate)
 
     @pytest.mark.parametrize("which", ["run", "decision", "request"])
-    def test_redriven_execution_is_rejected(self, gate: Any, plan: dict[str, Any], which: str) -> None:
+    def test_redriven_execution_is_rejected(
+        self, gate: GateHarness, plan: dict[str, Any], which: str
+    ) -> None:
         """A failed or stopped execution can be redriven days later."""
         gate.decide(plan)
         run = f"{RUN}:{plan['name']}"
@@ -172,7 +179,7 @@ class TestDirectExecutorInvocation:
         assert is_unmodified(gate)
 
     def test_executor_enforces_four_eyes(
-        self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+        self, gate: GateHarness, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """An administrator could remove the Identify state from the state machine."""
         monkeypatch.setenv("FOUR_EYES", "true")
@@ -183,14 +190,18 @@ class TestDirectExecutorInvocation:
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_after_the_run_was_stopped_nothing_is_executed(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_after_the_run_was_stopped_nothing_is_executed(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.decide(plan)
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
         with pytest.raises(UnverifiedInvocationError, match=r"not running \(ABORTED\)"):
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_after_the_request_expired_nothing_is_executed(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_after_the_request_expired_nothing_is_executed(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.states.enter(f"{RUN}:{plan['name']}", "NotifyExpired")
         forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         with pytest.raises(UnverifiedInvocationError):
@@ -200,7 +211,7 @@ class TestDirectExecutorInvocation:
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_completed_run_is_not_executed_again(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_completed_run_is_not_executed_again(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.verify(plan)
@@ -211,13 +222,13 @@ class TestDirectExecutorInvocation:
 
 
 class TestShortPlanIds:
-    def announce_twin(self, gate: Any, plan: dict[str, Any]) -> None:
+    def announce_twin(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         """Store what a request leaves behind if its plan was crafted to have the same short id."""
         (approval,) = gate.list_documents("approvals")
         twin = plan["planId"][:12].ljust(64, "0")
         forge(gate, f"approvals/{twin}/1-x.json", {**approval, "planId": twin})
 
-    def test_shared_short_id_is_refused(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_shared_short_id_is_refused(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         self.announce_twin(gate, plan)
         with pytest.raises(UnknownPlan, match="Several plan ids"):
             gate.decide(plan)
@@ -225,26 +236,30 @@ class TestShortPlanIds:
         gate.decide(plan, by="d-2", planId=plan["planId"])
         assert gate.execute(plan) == {"results": {"reverted": 2}}
 
-    def test_executor_checks_the_short_id_itself(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_executor_checks_the_short_id_itself(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         self.announce_twin(gate, plan)
         with pytest.raises(UnknownPlan, match="Several plan ids"):
             gate.execute(plan)
         assert is_unmodified(gate)
 
-    def test_shorter_prefix_is_refused(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_shorter_prefix_is_refused(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         with pytest.raises(UsageError, match="not a decision: planId"):
             gate.decide(plan, planId=plan["planId"][:11])
 
 
 class TestStaleDecisions:
-    def test_after_the_run_was_stopped_nothing_is_recorded(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_after_the_run_was_stopped_nothing_is_recorded(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.states.end(f"{RUN}:{plan['name']}", "ABORTED")
         with pytest.raises(ApprovalExpired, match=r"has ended \(ABORTED\)"):
             gate.decide(plan)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_retried_approval_does_not_apply_to_next_run(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_retried_approval_does_not_apply_to_next_run(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         execution_input = {"planId": plan["planId"], "decision": "approve", "reason": "looked at it"}
         old = gate.states.start(f"{DECIDE}:old", execution_input)
         gate.states.executions[old]["startDate"] -= timedelta(minutes=5)
@@ -252,7 +267,7 @@ class TestStaleDecisions:
             gate.call(record_decision.handler, {"step": "decide", "execution": old})
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_decided_run_number_is_not_reused(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decided_run_number_is_not_reused(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         """Stored decisions outlive the 90-day execution history."""
         gate.decide(plan)
         del gate.states.executions[f"{RUN}:{plan['name']}"]
@@ -261,13 +276,13 @@ class TestStaleDecisions:
 
 class TestForgedRuns:
     @pytest.mark.parametrize("field", ["planId", "number", "decision", "request", "plan"])
-    def test_a_request_with_the_fields_of_a_run_is_refused(self, gate: Any, field: str) -> None:
+    def test_a_request_with_the_fields_of_a_run_is_refused(self, gate: GateHarness, field: str) -> None:
         gate.drift()
         with pytest.raises(UsageError, match=f"not a revert request: {field}"):
             gate.plan(**{field: "x"})
         assert gate.list_documents("plans") == []
 
-    def start_forged_run(self, gate: Any, plan: dict[str, Any], request: str) -> dict[str, Any]:
+    def start_forged_run(self, gate: GateHarness, plan: dict[str, Any], request: str) -> dict[str, Any]:
         """Start a run of an existing plan directly, bypassing `revert`."""
         forged_run = {**plan, "number": 2, "name": f"{plan['planId']}-2"}
         decision = {"decision": "approve", "execution": f"{DECIDE}:d-1", "digest": "0" * 64}
@@ -277,7 +292,7 @@ class TestForgedRuns:
 
     @pytest.mark.parametrize("request_", ["", "x", f"{REVERT}:request-1", f"{REVERT}:none", f"{DECIDE}:d-1"])
     def test_forged_run_is_neither_announced_nor_executed(
-        self, gate: Any, plan: dict[str, Any], request_: str
+        self, gate: GateHarness, plan: dict[str, Any], request_: str
     ) -> None:
         forged_run = self.start_forged_run(gate, plan, request_)
         with pytest.raises(UnverifiedInvocationError):
@@ -289,14 +304,14 @@ class TestForgedRuns:
         assert len(gate.list_documents("approvals")) == 1
         assert receive_notification_kinds(gate) == ["callRefused", "callRefused"]
 
-    def test_modified_run_input_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_modified_run_input_is_rejected(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         execution = f"{RUN}:{plan['name']}"
         state_input = json.loads(gate.states.executions[execution]["input"])
         gate.states.executions[execution]["input"] = json.dumps({**state_input, "reason": "something else"})
         with pytest.raises(UnverifiedInvocationError, match="was not started by"):
             gate.request_approval(plan)
 
-    def test_approval_request_of_forged_run_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_approval_request_of_forged_run_is_skipped(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         (approval,) = gate.list_documents("approvals")
         forged_run = self.start_forged_run(gate, plan, "x")
         forged = {**approval, "number": 2, "execution": f"{RUN}:{forged_run['name']}", "taskToken": "mine"}
@@ -304,13 +319,15 @@ class TestForgedRuns:
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_approval_request_with_wrong_execution_is_skipped(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_approval_request_with_wrong_execution_is_skipped(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         (approval,) = gate.list_documents("approvals")
         forge(gate, f"approvals/{plan['planId']}/9-x.json", {**approval, "number": 9, "taskToken": "mine"})
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_decision_requires_valid_approval_request(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decision_requires_valid_approval_request(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         (key,) = [key for key in gate.harness.stored() if key.startswith("approvals/")]
         forge(gate, key, {**gate.harness.report(key), "number": 9})
         with pytest.raises(UnknownPlan, match="no valid run"):
@@ -318,38 +335,42 @@ class TestForgedRuns:
 
 
 class TestOtherDirectInvocations:
-    def test_forged_outcome_is_not_published(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_forged_outcome_is_not_published(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         event = {"step": "notifyOutcome", "ending": "executed", "execution": f"{RUN}:{plan['name']}"}
         with pytest.raises(UnverifiedInvocationError, match="is not in state Notify"):
             gate.call(request_approval.handler, event)
         assert (gate.list_documents("outcomes"), receive_notification_kinds(gate)) == ([], ["callRefused"])
 
-    def test_running_execution_is_not_reported_as_stopped(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_running_execution_is_not_reported_as_stopped(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         with pytest.raises(UnverifiedInvocationError, match="was not stopped"):
             gate.send_stop_event(plan)
         assert gate.list_documents("outcomes") == []
 
-    def test_early_verification_is_rejected(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_early_verification_is_rejected(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         with pytest.raises(UnverifiedInvocationError, match="is not in state Verify"):
             gate.call(plan_revert.handler, {"step": "verify", "execution": f"{RUN}:{plan['name']}"})
         assert gate.list_documents("verifications") == []
 
-    def test_forged_token_does_not_block_real_token(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_forged_token_does_not_block_real_token(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         event = {"step": "requestApproval", "execution": f"{RUN}:{plan['name']}", "taskToken": "made-up"}
         gate.call(request_approval.handler, event)
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
     @pytest.mark.parametrize("module", [execute_revert, record_decision, request_approval, plan_revert])
-    def test_invalid_event_is_rejected(self, gate: Any, module: Any) -> None:
+    def test_invalid_event_is_rejected(self, gate: GateHarness, module: Any) -> None:
         for event in ({}, {"step": "x", "execution": "y"}, {"execution": 7}, {"step": "execute"}):
             with pytest.raises(UsageError):
                 gate.call(module.handler, event)
 
 
 class TestAuditIntegrity:
-    def test_request_named_like_run_keeps_both_outcomes(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_request_named_like_run_keeps_both_outcomes(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         """Callers choose the names of `revert` executions."""
         gate.notify(plan, "expired")
         request = {"stack": "Shop", "region": "us-east-1", "reason": "undo"}
@@ -361,7 +382,9 @@ class TestAuditIntegrity:
             "failed",
         ]
 
-    def test_decision_overwritten_after_execution_fails_run(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decision_overwritten_after_execution_fails_run(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.decide(plan)
         gate.execute(plan)
         (recorded,) = gate.list_documents("decisions")
@@ -373,7 +396,9 @@ class TestAuditIntegrity:
         assert outcome["decision"] is None
         assert "was not received by the run" in outcome["error"]
 
-    def test_undelivered_decision_is_omitted_from_outcome(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_undelivered_decision_is_omitted_from_outcome(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         forge(gate, f"decisions/{plan['planId']}/1.json", make_decision(plan))
         gate.notify(plan, "expired")
         (outcome,) = gate.list_documents("outcomes")

@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from tests.support.gate.actions import approve_and_execute
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 
@@ -18,7 +18,9 @@ RULE = '[[ignore]]\nlogical_id = "Orders"\npath = "VisibilityTimeout"\nby = "Tun
 
 
 @pytest.fixture(autouse=True, params=["Tuner", "Intruder"])
-def _edit_and_scan(gate: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+def _edit_and_scan(
+    gate: GateHarness, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Let a role change the timeout of `Orders`. The scanner hides only the tool's value."""
     gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=RULE)
     gate.drift("Orders")
@@ -40,7 +42,7 @@ def _edit_and_scan(gate: Any, request: pytest.FixtureRequest, monkeypatch: pytes
     gate.harness.alerts()
 
 
-def test_revert_of_the_stack_leaves_the_path_alone_and_says_so(gate: Any) -> None:
+def test_revert_of_the_stack_leaves_the_path_alone_and_says_so(gate: GateHarness) -> None:
     gate.drift("Returns")
     assert approve_and_execute(gate)["ending"] == "reverted"
     assert gate.calls.writes == ["SetQueueAttributes returns"]
@@ -49,6 +51,6 @@ def test_revert_of_the_stack_leaves_the_path_alone_and_says_so(gate: Any) -> Non
     assert f"request the finding {get_id('Orders')}" in message
 
 
-def test_revert_by_id_restores_the_deployed_value(gate: Any) -> None:
+def test_revert_by_id_restores_the_deployed_value(gate: GateHarness) -> None:
     assert approve_and_execute(gate, findings=[get_id("Orders")])["ending"] == "reverted"
     assert gate.live("Orders") == 30

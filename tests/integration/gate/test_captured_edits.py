@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from tests.support.gate.actions import approve_and_execute, capture, get_tags
+from tests.support.gate.harness import GateHarness
 
 
-def test_gate_reverts_a_mismatch_and_removes_an_absorbed_value(gate: Any) -> None:
+def test_gate_reverts_a_mismatch_and_removes_an_absorbed_value(gate: GateHarness) -> None:
     capture(gate, VisibilityTimeout=30, Tags=[])
     gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     gate.drift("Orders")

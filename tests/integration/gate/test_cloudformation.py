@@ -10,15 +10,16 @@ import pytest
 from driftwarden.core.errors import GateError, LockHeld, UsageError
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import GateHarness
 
 
-def deploy(gate: Any, cfn: FakeCloudFormation, seconds: int, **options: Any) -> FakeStack:
+def deploy(gate: GateHarness, cfn: FakeCloudFormation, seconds: int, **options: Any) -> FakeStack:
     queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": seconds})
     return cfn.deploy("Shop", {"Orders": queue}, **options)
 
 
 @pytest.fixture
-def cfn(gate: Any, monkeypatch: pytest.MonkeyPatch) -> FakeCloudFormation:
+def cfn(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> FakeCloudFormation:
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/cfn.Shop": {}}))
     monkeypatch.setenv("CONTROL_BUCKET", "control")
     gate.harness.s3.create_bucket(Bucket="control")
@@ -28,7 +29,7 @@ def cfn(gate: Any, monkeypatch: pytest.MonkeyPatch) -> FakeCloudFormation:
     return cfn
 
 
-def test_approved_revert_restores_the_template_value(gate: Any, cfn: FakeCloudFormation) -> None:
+def test_approved_revert_restores_the_template_value(gate: GateHarness, cfn: FakeCloudFormation) -> None:
     assert approve_and_execute(gate) == {"ending": "reverted", "Orders": "reverted"}
     assert gate.live("Orders") == 45
     keys = [params["Key"] for operation, params in gate.calls.recorded if operation == "PutObject"]
@@ -37,7 +38,7 @@ def test_approved_revert_restores_the_template_value(gate: Any, cfn: FakeCloudFo
 
 
 def test_approved_revert_waits_for_a_deployment_and_then_notices_its_change(
-    gate: Any, cfn: FakeCloudFormation
+    gate: GateHarness, cfn: FakeCloudFormation
 ) -> None:
     plan = gate.approved()
     stack = deploy(gate, cfn, 60)
@@ -51,14 +52,14 @@ def test_approved_revert_waits_for_a_deployment_and_then_notices_its_change(
 
 @pytest.mark.parametrize("fields", [{"source": "cdkd"}, {"stack": "cfn.Shop"}])
 def test_permission_to_revert_does_not_extend_to_the_other_source(
-    gate: Any, cfn: FakeCloudFormation, fields: dict[str, str]
+    gate: GateHarness, cfn: FakeCloudFormation, fields: dict[str, str]
 ) -> None:
     with pytest.raises(GateError, match="does not allow reverts"):
         gate.plan(**fields)
 
 
 def test_ambiguous_name_needs_a_source(
-    gate: Any, cfn: FakeCloudFormation, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, cfn: FakeCloudFormation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/cfn.Shop": {}, "us-east-1/Shop": {}}))
     with pytest.raises(UsageError, match=r"Use one of: .* --source cdkd, .* --source cloudformation"):
@@ -66,7 +67,7 @@ def test_ambiguous_name_needs_a_source(
     assert gate.plan(source="cdkd")["planId"] != gate.plan(source="cloudformation")["planId"]
 
 
-def test_own_stack_is_refused_even_if_it_is_listed(gate: Any, cfn: FakeCloudFormation) -> None:
+def test_own_stack_is_refused_even_if_it_is_listed(gate: GateHarness, cfn: FakeCloudFormation) -> None:
     deploy(gate, cfn, 45, outputs={"DriftwardenDeployment": "Shop"})
     with pytest.raises(GateError, match="never reverts its own"):
         gate.plan()

@@ -11,6 +11,7 @@ import pytest
 
 from driftwarden.cli.main import main
 from driftwarden.core.errors import LockHeld
+from tests.support.gate.harness import GateHarness
 from tests.support.state.stepped_program import SteppedProgram, enable_stepping
 
 Start: TypeAlias = Callable[[Any, dict[str, Any]], SteppedProgram]
@@ -28,15 +29,17 @@ def is_write(operation: str, parameters: Any) -> bool:
     return operation.startswith(("Put", "Delete", "Set"))
 
 
-def execute(gate: Any, plan: dict[str, Any], stops: Callable[[str, Any], bool] = is_shared) -> SteppedProgram:
+def execute(
+    gate: GateHarness, plan: dict[str, Any], stops: Callable[[str, Any], bool] = is_shared
+) -> SteppedProgram:
     return SteppedProgram("execute", lambda: gate.execute(plan), stops)
 
 
-def revert(gate: Any, plan: dict[str, Any]) -> SteppedProgram:
+def revert(gate: GateHarness, plan: dict[str, Any]) -> SteppedProgram:
     return _command("--revert", "--concurrency", "1")
 
 
-def accept(gate: Any, plan: dict[str, Any]) -> SteppedProgram:
+def accept(gate: GateHarness, plan: dict[str, Any]) -> SteppedProgram:
     return _command("--accept")
 
 
@@ -46,7 +49,7 @@ def _command(*options: str) -> SteppedProgram:
 
 
 @pytest.fixture
-def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any]]]]]:
+def rounds(gate: GateHarness) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any]]]]]:
     """Provide a generator of `(number, plan)` that restores the same approved plan each round."""
 
     def iter_approved_plans() -> Iterator[tuple[int, dict[str, Any]]]:
@@ -61,23 +64,23 @@ def rounds(gate: Any) -> Iterator[Callable[[], Iterator[tuple[int, dict[str, Any
         yield iter_approved_plans
 
 
-def get_recorded_timeouts(gate: Any) -> dict[str, int]:
+def get_recorded_timeouts(gate: GateHarness) -> dict[str, int]:
     document = json.loads(gate.harness.s3.get_object(Bucket="state", Key=STATE)["Body"].read())
     return {name: int(row["properties"]["VisibilityTimeout"]) for name, row in document["resources"].items()}
 
 
-def get_live_timeouts(gate: Any) -> dict[str, int]:
+def get_live_timeouts(gate: GateHarness) -> dict[str, int]:
     return {name: gate.live(name) for name in gate.queues}
 
 
-def retry_if_locked(gate: Any, plan: dict[str, Any], *programs: SteppedProgram) -> None:
+def retry_if_locked(gate: GateHarness, plan: dict[str, Any], *programs: SteppedProgram) -> None:
     """Retry the executor after LockHeld, as Step Functions does."""
     assert {type(program.error) for program in programs} <= {type(None), SystemExit, LockHeld}
     if any(isinstance(program.error, LockHeld) for program in programs):
         gate.execute(plan)
 
 
-def assert_result_matches_live(gate: Any, plan: dict[str, Any]) -> None:
+def assert_result_matches_live(gate: GateHarness, plan: dict[str, Any]) -> None:
     (result,) = gate.list_documents("results", plan["planId"])
     assert (result["status"] == "reverted") == (gate.live("Orders") == 30), result
     assert result["reason"] or result["status"] == "reverted"
@@ -88,7 +91,7 @@ def assert_result_matches_live(gate: Any, plan: dict[str, Any]) -> None:
     ("first", "second"), [(execute, revert), (revert, execute), (execute, accept), (accept, execute)]
 )
 def test_interleaving_causes_no_lost_or_duplicate_write(
-    gate: Any, rounds: Any, first: Start, second: Start
+    gate: GateHarness, rounds: Any, first: Start, second: Start
 ) -> None:
     for number, plan in rounds():
         program = first(gate, plan).advance(number)
@@ -108,7 +111,7 @@ def test_interleaving_causes_no_lost_or_duplicate_write(
 @pytest.mark.slow
 @pytest.mark.parametrize("other", [revert, accept])
 def test_retry_reports_correctly_after_cli_finishes_crashed_revert(
-    gate: Any, rounds: Any, other: Start
+    gate: GateHarness, rounds: Any, other: Start
 ) -> None:
     for number, plan in rounds():
         dead = execute(gate, plan, is_write).advance(number)

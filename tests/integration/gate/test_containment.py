@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UsageError
 from tests.support.gate.actions import approve_and_execute, get_last_email, open_request
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.paths import ROOT
 
 SSH = 'SecurityGroupIngress."tcp:22:198.51.100.7/32"'
@@ -19,7 +19,7 @@ ID_OR_TIME = re.compile(r"(?<=finding )[\w-]+|\d{4}-[\d-]+T[\d:]+Z")
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
 
 
-def declare(gate: Any, name: str, kind: str, physical_id: str, **properties: Any) -> None:
+def declare(gate: GateHarness, name: str, kind: str, physical_id: str, **properties: Any) -> None:
     state = json.loads(gate.harness.s3.get_object(Bucket="state", Key=STATE_KEY)["Body"].read())
     row = {"physicalId": physical_id, "resourceType": kind, "constructPath": f"Shop/{name}/Resource"}
     state["resources"][name] = {**row, "properties": properties}
@@ -27,7 +27,7 @@ def declare(gate: Any, name: str, kind: str, physical_id: str, **properties: Any
 
 
 @pytest.fixture
-def group(gate: Any) -> str:
+def group(gate: GateHarness) -> str:
     """Declare a security group with an SSH rule that a responder has revoked, and return its id."""
     group_id: str = boto3.client("ec2").create_security_group(GroupName="web", Description="web")["GroupId"]
     ssh = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "198.51.100.7/32"}
@@ -38,7 +38,9 @@ def group(gate: Any) -> str:
 
 
 @pytest.mark.parametrize(("scope", "timeout"), [({}, 30), ({"constructPath": "Shop/Web"}, 120)])
-def test_request_removes_rdp_and_leaves_ssh_closed(gate: Any, group: str, scope: Any, timeout: int) -> None:
+def test_request_removes_rdp_and_leaves_ssh_closed(
+    gate: GateHarness, group: str, scope: Any, timeout: int
+) -> None:
     ec2 = boto3.client("ec2")
     ec2.authorize_security_group_ingress(
         GroupId=group, IpProtocol="tcp", FromPort=3389, ToPort=3389, CidrIp="0.0.0.0/0"
@@ -54,19 +56,19 @@ def test_request_removes_rdp_and_leaves_ssh_closed(gate: Any, group: str, scope:
 
 
 @pytest.mark.usefixtures("group")
-def test_request_in_which_everything_is_left_out_says_so(gate: Any) -> None:
+def test_request_in_which_everything_is_left_out_says_so(gate: GateHarness) -> None:
     response = gate.plan()
     assert response["outcome"] == "nothingRevertible"
     assert response["why"].startswith("Every finding was left out, so no approval was requested: Web")
     assert response["why"].endswith(get_id("Web", SSH))
 
 
-def test_unknown_construct_is_an_error(gate: Any) -> None:
+def test_unknown_construct_is_an_error(gate: GateHarness) -> None:
     with pytest.raises(UsageError, match="no resource in the construct Shop/Wbe"):
         gate.plan(constructPath="Shop/Wbe")
 
 
-def test_member_added_to_a_group_is_left_out(gate: Any) -> None:
+def test_member_added_to_a_group_is_left_out(gate: GateHarness) -> None:
     iam = boto3.client("iam")
     iam.create_group(GroupName="held")
     iam.create_user(UserName="ann")
@@ -75,7 +77,7 @@ def test_member_added_to_a_group_is_left_out(gate: Any) -> None:
     assert "the group's policies may deny access" in gate.plan(removals=True)["why"]
 
 
-def test_request_that_reopens_access_is_delivered_as_the_guide_shows(gate: Any, group: str) -> None:
+def test_request_that_reopens_access_is_delivered_as_the_guide_shows(gate: GateHarness, group: str) -> None:
     open_request(gate, findings=[get_id("Web", SSH)], requestedBy="ann")
     subject, text = get_last_email(gate)
     guide = (ROOT / "docs/guides/revert.md").read_text()

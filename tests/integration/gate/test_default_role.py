@@ -17,7 +17,7 @@ from tests.support.cloudformation.account import STUBS, TRUST
 from tests.support.cloudformation.fake import FakeCloudFormation, History
 from tests.support.gate.actions import get_last_email, open_request
 from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
 from tests.support.notifications.alerts import format_email
 
@@ -32,7 +32,7 @@ BLOCKED = dict.fromkeys(
 class Cloud:
     """Deploys the stack `Shop`, and takes requests through the gate."""
 
-    def __init__(self, gate: Any, cfn: FakeCloudFormation) -> None:
+    def __init__(self, gate: GateHarness, cfn: FakeCloudFormation) -> None:
         self.gate, self.cfn = gate, cfn
         self.text = ""  # The last approval request.
         self.alerts = ""  # The alerts of the last scan.
@@ -119,7 +119,7 @@ class Cloud:
 
 
 @pytest.fixture
-def cloud(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Cloud:
+def cloud(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/cfn.Shop": {}}))
     monkeypatch.setenv("WRITER_ROLE_ARN", f"arn:aws:iam::{ACCOUNT}:role/writer")
     monkeypatch.setenv("CONTROL_BUCKET", "control")
@@ -352,14 +352,14 @@ def test_secret_is_restored_and_never_shown(cloud: Cloud, monkeypatch: pytest.Mo
 
 
 @pytest.fixture
-def plan(gate: Any, cloud: Cloud) -> Any:
+def plan(gate: GateHarness, cloud: Cloud) -> Any:
     """An open request for one finding."""
     cloud.cfn.deploy("Shop", {"Orders": cloud.queue})
     gate.drift("Orders")
     return open_request(gate, findings=[get_id("Orders", stack="cfn.Shop")])
 
 
-def test_short_plan_id_is_not_replayed(gate: Any, plan: Any) -> None:
+def test_short_plan_id_is_not_replayed(gate: GateHarness, plan: Any) -> None:
     gate.decide(plan)
     gate.execute(plan)
     gate.drift("Orders")
@@ -369,7 +369,7 @@ def test_short_plan_id_is_not_replayed(gate: Any, plan: Any) -> None:
     assert gate.calls.writes == []
 
 
-def test_short_plan_id_cannot_be_steered_to_another_plan(gate: Any, plan: Any) -> None:
+def test_short_plan_id_cannot_be_steered_to_another_plan(gate: GateHarness, plan: Any) -> None:
     (key,) = (key for key in gate.harness.stored() if key.startswith("approvals/"))
     twin = plan["planId"][:12] + "0" * 52
     body = gate.harness.body(key).replace(plan["planId"], twin)
@@ -379,7 +379,7 @@ def test_short_plan_id_cannot_be_steered_to_another_plan(gate: Any, plan: Any) -
     assert gate.calls.tokens == []
 
 
-def test_edited_plan_is_not_executed(gate: Any, plan: Any) -> None:
+def test_edited_plan_is_not_executed(gate: GateHarness, plan: Any) -> None:
     gate.decide(plan)
     (key,) = (key for key in gate.harness.stored() if key.startswith("plans/"))
     document = gate.harness.report(key)

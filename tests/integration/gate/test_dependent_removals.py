@@ -12,6 +12,7 @@ import pytest
 from driftwarden.cli.main import main
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import approve_and_execute, open_request
+from tests.support.gate.harness import GateHarness
 
 ACCOUNT = "123456789012"
 EVERY_WAY = pytest.mark.parametrize(
@@ -36,7 +37,7 @@ class Stack:
     """A stack whose resources a test creates in their edited state."""
 
     def __init__(
-        self, gate: Any, monkeypatch: pytest.MonkeyPatch, way: str, read_output: Callable[[], Any]
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch, way: str, read_output: Callable[[], Any]
     ) -> None:
         self.gate, self.iam = gate, boto3.client("iam")
         self.tool, self.source = way.split()
@@ -108,7 +109,9 @@ class Stack:
 
 
 @pytest.fixture
-def stack(gate: Any, monkeypatch: pytest.MonkeyPatch, capsys: Any, request: pytest.FixtureRequest) -> Stack:
+def stack(
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch, capsys: Any, request: pytest.FixtureRequest
+) -> Stack:
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )

@@ -11,7 +11,7 @@ import pytest
 import request_approval.handler
 from driftwarden.core.errors import DriftwardenError
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import RUN
 
 
@@ -24,7 +24,7 @@ def has_open_request() -> bool:
 
 
 @pytest.fixture
-def plan(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+def plan(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Any:
     """A request for a finding that a scan has reported."""
     monkeypatch.setenv("STATE_BUCKET", "state")
     gate.drift("Orders")
@@ -34,7 +34,7 @@ def plan(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     return planned
 
 
-def test_revert_is_logged_once_despite_retries(gate: Any, plan: Any) -> None:
+def test_revert_is_logged_once_despite_retries(gate: GateHarness, plan: Any) -> None:
     gate.request_approval(plan, token="token-2", requested_at=datetime.now(UTC))
     assert has_open_request()
     gate.decide(plan)
@@ -58,21 +58,23 @@ def test_revert_is_logged_once_despite_retries(gate: Any, plan: Any) -> None:
     )
 
 
-def test_outcome_that_is_retried_on_the_next_day_is_logged_once(gate: Any, plan: Any) -> None:
+def test_outcome_that_is_retried_on_the_next_day_is_logged_once(gate: GateHarness, plan: Any) -> None:
     gate.decide(plan, "reject")
     gate.notify(plan, "rejected", at=datetime(2099, 1, 1, 23, 59, 59, tzinfo=UTC))
     gate.call(request_approval.handler, {"step": "notifyOutcome", "execution": f"{RUN}:{plan['name']}"})
     assert [item["occurredAt"] for item in list_events()[2:]] == ["2099-01-01T23:59:59Z"]
 
 
-def test_rejected_request_is_no_longer_open(gate: Any, plan: Any) -> None:
+def test_rejected_request_is_no_longer_open(gate: GateHarness, plan: Any) -> None:
     gate.decide(plan, "reject")
     gate.notify(plan, "rejected", at=datetime.now(UTC))
     assert [item["event"] for item in list_events()] == ["opened", "requested", "rejected"]
     assert not has_open_request()
 
 
-def test_status_does_not_show_an_earlier_request_with_the_same_edit_made_again(gate: Any, plan: Any) -> None:
+def test_status_does_not_show_an_earlier_request_with_the_same_edit_made_again(
+    gate: GateHarness, plan: Any
+) -> None:
     assert has_open_request()
     history = gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
     history["findings"] = [{**f, "firstSeen": "2999-06-01T00:00:00Z"} for f in history["findings"]]

@@ -8,10 +8,10 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from tests.support.gate.actions import edit_and_scan, get_tags, open_request
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 
 
-def finish(gate: Any, plan: dict[str, Any]) -> tuple[str, str]:
+def finish(gate: GateHarness, plan: dict[str, Any]) -> tuple[str, str]:
     """Run an approved plan, and return its ending and notification."""
     gate.harness.alerts()
     gate.execute(plan)
@@ -20,7 +20,7 @@ def finish(gate: Any, plan: dict[str, Any]) -> tuple[str, str]:
 
 
 @pytest.mark.parametrize("later", ["nothing", "edit", "edit and scan"])
-def test_late_approval_changes_nothing(gate: Any, later: str) -> None:
+def test_late_approval_changes_nothing(gate: GateHarness, later: str) -> None:
     edit_and_scan(gate, 120, "Orders")
     plan = open_request(gate, findings=[get_id("Orders")])
     edit_and_scan(gate, 30, "Orders")
@@ -37,7 +37,7 @@ def test_late_approval_changes_nothing(gate: Any, later: str) -> None:
 
 
 @pytest.mark.parametrize("is_scanned_first", [True, False])
-def test_same_edit_made_again_can_be_requested_at_once(gate: Any, is_scanned_first: bool) -> None:
+def test_same_edit_made_again_can_be_requested_at_once(gate: GateHarness, is_scanned_first: bool) -> None:
     edit_and_scan(gate, 120)
     first = open_request(gate)
     edit_and_scan(gate, 30)
@@ -53,7 +53,7 @@ def test_same_edit_made_again_can_be_requested_at_once(gate: Any, is_scanned_fir
     assert finish(gate, second)[0] == "reverted"
 
 
-def test_request_made_before_the_first_scan_stays_valid(gate: Any) -> None:
+def test_request_made_before_the_first_scan_stays_valid(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
     edit_and_scan(gate, 120)
@@ -61,7 +61,7 @@ def test_request_made_before_the_first_scan_stays_valid(gate: Any) -> None:
 
 
 @pytest.mark.parametrize(("seconds", "ending"), [(30, "reverted"), (120, "partiallyReverted")])
-def test_findings_that_stay_are_still_reverted(gate: Any, seconds: int, ending: str) -> None:
+def test_findings_that_stay_are_still_reverted(gate: GateHarness, seconds: int, ending: str) -> None:
     edit_and_scan(gate, 120)
     plan = open_request(gate)
     edit_and_scan(gate, 30, "Orders")
@@ -71,7 +71,7 @@ def test_findings_that_stay_are_still_reverted(gate: Any, seconds: int, ending: 
     assert (finish(gate, plan)[0], gate.live("Orders"), gate.live("Returns")) == (ending, seconds, 30)
 
 
-def test_deadline_notification_says_that_the_findings_ended(gate: Any) -> None:
+def test_deadline_notification_says_that_the_findings_ended(gate: GateHarness) -> None:
     edit_and_scan(gate, 120)
     plan = open_request(gate)
     edit_and_scan(gate, 30)
@@ -79,7 +79,7 @@ def test_deadline_notification_says_that_the_findings_ended(gate: Any) -> None:
     assert "All findings of the request had ended by" in gate.harness.alerts()[-1]["Message"]
 
 
-def test_nothing_is_written_while_the_history_cannot_be_read(gate: Any) -> None:
+def test_nothing_is_written_while_the_history_cannot_be_read(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
     gate.calls.fail("GetObject", key="findings/")
@@ -88,7 +88,7 @@ def test_nothing_is_written_while_the_history_cannot_be_read(gate: Any) -> None:
     assert gate.calls.writes == []
 
 
-def test_gate_reverts_a_masked_key_by_the_id_that_it_shows(gate: Any) -> None:
+def test_gate_reverts_a_masked_key_by_the_id_that_it_shows(gate: GateHarness) -> None:
     first, second = (f"ghp_{letter}7Qx2LmZ9vT4kR8sW1nY5cH3jF6dP0uGe2Ba" for letter in "AB")
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={second: "old"})
     edit_and_scan(gate, 30)

@@ -21,12 +21,13 @@ from driftwarden.core.errors import (
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state import LockOperation, StackLock
+from tests.support.gate.harness import GateHarness
 
 LONG_AGO = datetime(2020, 1, 1, tzinfo=UTC)
 
 
 class TestApprovalRequest:
-    def test_request_is_idempotent(self, gate: Any) -> None:
+    def test_request_is_idempotent(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.request_approval(plan)
@@ -35,7 +36,7 @@ class TestApprovalRequest:
         gate.decide(plan)
         assert gate.calls.tokens == ["token-1"]
 
-    def test_retry_after_failed_publish_uses_new_token(self, gate: Any) -> None:
+    def test_retry_after_failed_publish_uses_new_token(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("Publish")
@@ -46,7 +47,7 @@ class TestApprovalRequest:
         gate.decide(plan)
         assert gate.calls.tokens == ["token-2"]
 
-    def test_no_notification_if_token_is_not_stored(self, gate: Any) -> None:
+    def test_no_notification_if_token_is_not_stored(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("PutObject", key="approvals/")
@@ -54,7 +55,7 @@ class TestApprovalRequest:
             gate.request_approval(plan)
         assert gate.harness.alerts() == []
 
-    def test_write_conflict_is_retried(self, gate: Any) -> None:
+    def test_write_conflict_is_retried(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.calls.fail("PutObject", "ConditionalRequestConflict", key="approvals/", times=1)
@@ -64,14 +65,14 @@ class TestApprovalRequest:
 
 class TestDecision:
     @pytest.fixture
-    def plan(self, gate: Any) -> dict[str, Any]:
+    def plan(self, gate: GateHarness) -> dict[str, Any]:
         gate.drift()
         plan: dict[str, Any] = gate.plan()
         gate.request_approval(plan)
         return plan
 
     def test_a_second_decision_is_refused_and_the_first_one_stands(
-        self, gate: Any, plan: dict[str, Any]
+        self, gate: GateHarness, plan: dict[str, Any]
     ) -> None:
         gate.decide(plan)
         with pytest.raises(AlreadyDecided, match=r"approve at .* That decision stands"):
@@ -80,7 +81,7 @@ class TestDecision:
         assert [d["decision"] for d in gate.list_documents("decisions")] == ["approve"]
 
     def test_only_one_concurrent_decision_wins(
-        self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+        self, gate: GateHarness, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from driftwarden.gate.audit_store import AuditStore
 
@@ -96,7 +97,7 @@ class TestDecision:
             gate.decide(plan, by="d-2")
         assert gate.calls.tokens == ["token-1"]
 
-    def test_failed_delivery_is_retried(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_failed_delivery_is_retried(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.calls.fail("SendTaskSuccess")
         with pytest.raises(PublishError, match="The decision is stored"):
             gate.decide(plan)
@@ -105,17 +106,17 @@ class TestDecision:
         assert gate.calls.tokens == ["token-1"]
         assert len(gate.list_documents("decisions")) == 1
 
-    def test_retry_after_delivery_is_idempotent(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_retry_after_delivery_is_idempotent(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         first = gate.decide(plan)
         assert gate.decide(plan) == first
         assert gate.calls.tokens == ["token-1"]
 
-    def test_a_request_that_ended_meanwhile_is_expired(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_a_request_that_ended_meanwhile_is_expired(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.states.waiting.clear()
         with pytest.raises(ApprovalExpired, match="expired or was stopped"):
             gate.decide(plan)
 
-    def test_late_decision_is_not_stored(self, gate: Any) -> None:
+    def test_late_decision_is_not_stored(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.request_approval(plan, requested_at=LONG_AGO)
@@ -123,11 +124,11 @@ class TestDecision:
             gate.decide(plan)
         assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
 
-    def test_unknown_plan_is_rejected(self, gate: Any) -> None:
+    def test_unknown_plan_is_rejected(self, gate: GateHarness) -> None:
         with pytest.raises(UnknownPlan, match="No approval is pending"):
             gate.decide({"planId": "0" * 64})
 
-    def test_decision_applies_to_latest_run(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_decision_applies_to_latest_run(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan, "reject")
         second_run = gate.open_next_run(plan, 2)
         gate.request_approval(second_run, token="token-2")
@@ -136,7 +137,7 @@ class TestDecision:
 
 
 class TestExecution:
-    def test_second_execution_writes_nothing(self, gate: Any) -> None:
+    def test_second_execution_writes_nothing(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         first = gate.execute(plan)
@@ -144,7 +145,7 @@ class TestExecution:
         assert gate.execute(plan) == first
         assert gate.calls.writes == []
 
-    def test_new_drift_is_not_reverted_on_retry(self, gate: Any) -> None:
+    def test_new_drift_is_not_reverted_on_retry(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
@@ -153,7 +154,7 @@ class TestExecution:
         assert gate.calls.writes == []
         assert gate.live("Orders") == 120
 
-    def test_crash_after_write_recovers_without_second_write(self, gate: Any) -> None:
+    def test_crash_after_write_recovers_without_second_write(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("PutObject", key="results/")
@@ -165,7 +166,7 @@ class TestExecution:
         assert gate.execute(plan) == {"results": {"reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes orders"]
 
-    def test_crash_before_write_recovers(self, gate: Any) -> None:
+    def test_crash_before_write_recovers(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("GetObject", key="cdkd/", times=1)
@@ -174,7 +175,7 @@ class TestExecution:
         assert gate.execute(plan) == {"results": {"reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes orders"]
 
-    def test_interrupted_resource_is_not_modified_again(self, gate: Any) -> None:
+    def test_interrupted_resource_is_not_modified_again(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.execute(plan)
@@ -186,7 +187,7 @@ class TestExecution:
         assert gate.calls.writes == []
         assert "an earlier attempt was interrupted" in gate.list_documents("results")[0]["reason"]
 
-    def test_changed_resource_does_not_block_others(self, gate: Any) -> None:
+    def test_changed_resource_does_not_block_others(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.drift("Orders", seconds=121)
@@ -197,7 +198,7 @@ class TestExecution:
         gate.verify(plan)
         assert gate.notify(plan)["ending"] == "partiallyReverted"
 
-    def test_a_record_that_changed_since_is_refused(self, gate: Any) -> None:
+    def test_a_record_that_changed_since_is_refused(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.record(VisibilityTimeout=45)
@@ -205,14 +206,14 @@ class TestExecution:
         assert gate.calls.writes == []
         assert "its expected values or its physical id changed" in gate.list_documents("results")[0]["reason"]
 
-    def test_manually_reverted_resource_needs_no_write(self, gate: Any) -> None:
+    def test_manually_reverted_resource_needs_no_write(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.drift("Orders", seconds=30)
         assert gate.execute(plan) == {"results": {"reverted": 2}}
         assert gate.calls.writes == ["SetQueueAttributes returns"]
 
-    def test_deployment_lock_defers_execution(self, gate: Any) -> None:
+    def test_deployment_lock_defers_execution(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
@@ -223,7 +224,7 @@ class TestExecution:
         gate.harness.s3.delete_object(Bucket="state", Key="cdkd/Shop/us-east-1/lock.json")
         assert gate.execute(plan) == {"results": {"reverted": 2}}
 
-    def test_lock_names_the_running_revert(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_lock_names_the_running_revert(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         gate.drift()
         plan = gate.approved()
         monkeypatch.setattr(StackLock, "_delete", lambda _: None)
@@ -234,7 +235,7 @@ class TestExecution:
         with pytest.raises(LockHeld, match=f"locked by {revert} "):
             control.lock(ref, LockOperation.ACCEPT).acquire()
 
-    def test_modified_plan_is_not_executed(self, gate: Any) -> None:
+    def test_modified_plan_is_not_executed(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
@@ -245,7 +246,7 @@ class TestExecution:
             gate.execute(plan)
         assert gate.calls.writes == []
 
-    def test_denied_write_fails_only_its_resource(self, gate: Any) -> None:
+    def test_denied_write_fails_only_its_resource(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.calls.fail("SetQueueAttributes", "AccessDenied", times=1)
@@ -255,7 +256,7 @@ class TestExecution:
 
 
 class TestOutcome:
-    def test_outcome_is_stored_if_publish_fails(self, gate: Any) -> None:
+    def test_outcome_is_stored_if_publish_fails(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
@@ -269,13 +270,13 @@ class TestOutcome:
         assert gate.notify(plan)["ending"] == "reverted"
         assert len(gate.harness.alerts()) == 1
 
-    def test_unverified_revert_is_partial(self, gate: Any) -> None:
+    def test_unverified_revert_is_partial(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
         assert gate.notify(plan)["ending"] == "partiallyReverted"
 
-    def test_drift_before_verification_makes_revert_partial(self, gate: Any) -> None:
+    def test_drift_before_verification_makes_revert_partial(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         gate.execute(plan)
@@ -283,7 +284,7 @@ class TestOutcome:
         assert gate.verify(plan) == {"inSync": 1}
         assert gate.notify(plan)["ending"] == "partiallyReverted"
 
-    def test_expiry_is_published(self, gate: Any) -> None:
+    def test_expiry_is_published(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.plan()
         gate.request_approval(plan)

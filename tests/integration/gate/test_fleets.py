@@ -15,7 +15,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_resource_index_key
 from tests.support.gate.actions import approve_and_execute, open_request
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT
 
 MEMBER, OTHER = "222233334444", "555566667777"
@@ -79,7 +79,7 @@ class Member:
 
 
 @pytest.fixture
-def configure(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Configure:
+def configure(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Configure:
     """Deploy other tables. The default is one fleet of both members that allows reverts."""
 
     def apply(tables: dict[str, Any]) -> None:
@@ -94,16 +94,16 @@ def member(configure: Configure) -> Member:
     return Member.create(MEMBER)
 
 
-def mark_scanned(gate: Any, *stacks: StackId) -> None:
+def mark_scanned(gate: GateHarness, *stacks: StackId) -> None:
     for stack in stacks:
         gate.harness.s3.put_object(Bucket="reports", Key=build_latest_key(stack), Body=b"{}")
 
 
-def list_assumed_roles(gate: Any) -> set[str]:
+def list_assumed_roles(gate: GateHarness) -> set[str]:
     return {arguments["RoleArn"] for name, arguments in gate.calls.recorded if name == "AssumeRole"}
 
 
-def test_finding_id_reverts_the_stack_in_its_own_account_only(gate: Any, member: Member) -> None:
+def test_finding_id_reverts_the_stack_in_its_own_account_only(gate: GateHarness, member: Member) -> None:
     other = Member.create(OTHER)
     mark_scanned(gate, member.stack, other.stack)
     assert approve_and_execute(gate, findings=[member.finding])["ending"] == "reverted"
@@ -117,7 +117,7 @@ def test_finding_id_reverts_the_stack_in_its_own_account_only(gate: Any, member:
 
 @pytest.mark.parametrize("fields", [{}, {"account": MEMBER}, {"account": MEMBER, "source": "cloudformation"}])
 def test_misspelt_stack_gets_a_suggestion_and_no_advice_about_cdkd(
-    gate: Any, member: Member, configure: Configure, fields: dict[str, str]
+    gate: GateHarness, member: Member, configure: Configure, fields: dict[str, str]
 ) -> None:
     configure({"all": make_fleet(MEMBER, revert_sources=["cloudformation"])})
     mark_scanned(gate, member.stack)
@@ -126,7 +126,7 @@ def test_misspelt_stack_gets_a_suggestion_and_no_advice_about_cdkd(
     assert "cdkd" not in str(caught.value)
 
 
-def test_same_stack_in_two_accounts_has_two_open_requests(gate: Any, member: Member) -> None:
+def test_same_stack_in_two_accounts_has_two_open_requests(gate: GateHarness, member: Member) -> None:
     mark_scanned(gate, member.stack, Member.create(OTHER).stack)
     with pytest.raises(UsageError, match=f"2 stacks are named Shop.*{MEMBER}.*{OTHER}"):
         gate.plan()
@@ -135,7 +135,9 @@ def test_same_stack_in_two_accounts_has_two_open_requests(gate: Any, member: Mem
     assert first["name"] != second["name"]
 
 
-def test_planner_only_reads_and_executor_locks_with_the_revert_role(gate: Any, member: Member) -> None:
+def test_planner_only_reads_and_executor_locks_with_the_revert_role(
+    gate: GateHarness, member: Member
+) -> None:
     gate.calls.recorded.clear()
     plan = gate.plan(account=MEMBER, source="cdkd")
     assert list_assumed_roles(gate) == {get_role(MEMBER)}
@@ -148,7 +150,7 @@ def test_planner_only_reads_and_executor_locks_with_the_revert_role(gate: Any, m
 
 
 def test_fleet_in_the_own_account_uses_the_gates_roles(
-    gate: Any, configure: Configure, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, configure: Configure, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     roles = {"FLEET_READER_ARN": get_role(ACCOUNT, "reader"), "FLEET_WRITER_ARN": get_role(ACCOUNT, "writer")}
     for name, arn in roles.items():
@@ -164,7 +166,7 @@ def test_fleet_in_the_own_account_uses_the_gates_roles(
 
 
 def test_stack_is_found_in_the_state_bucket_of_a_later_fleet(
-    gate: Any, member: Member, configure: Configure
+    gate: GateHarness, member: Member, configure: Configure
 ) -> None:
     member.deploy("team-state", "Cart")
     configure({"all": make_fleet(MEMBER), "team": make_fleet(MEMBER) | {"stateBucket": "team-state"}})
@@ -172,7 +174,7 @@ def test_stack_is_found_in_the_state_bucket_of_a_later_fleet(
 
 
 def test_account_without_the_role_is_refused_before_approvers_are_asked(
-    gate: Any, configure: Configure
+    gate: GateHarness, configure: Configure
 ) -> None:
     Member.create(MEMBER, has_revert_role=False)
     with pytest.raises(GateError, match=f"has no role {get_role(MEMBER, 'driftwarden-reverter')}"):
@@ -185,7 +187,11 @@ def test_account_without_the_role_is_refused_before_approvers_are_asked(
     [(True, True, True), (False, True, False), (True, False, False)],
 )
 def test_scanner_offers_the_gate_only_where_it_can_revert(
-    gate: Any, monkeypatch: pytest.MonkeyPatch, has_revert_role: bool, has_gate: bool, is_offered: bool
+    gate: GateHarness,
+    monkeypatch: pytest.MonkeyPatch,
+    has_revert_role: bool,
+    has_gate: bool,
+    is_offered: bool,
 ) -> None:
     monkeypatch.delenv("STATE_BUCKET")
     member = Member.create(MEMBER, has_revert_role=has_revert_role)
@@ -200,7 +206,7 @@ def test_scanner_offers_the_gate_only_where_it_can_revert(
 
 
 def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
-    gate: Any, member: Member, configure: Configure
+    gate: GateHarness, member: Member, configure: Configure
 ) -> None:
     configure({"all": make_fleet(MEMBER, revert_sources=[])})
     with pytest.raises(GateError, match='add "cdkd" to revert_sources'):
@@ -210,7 +216,7 @@ def test_fleet_reverts_cdkd_stacks_only_if_it_names_the_source(
 
 
 def test_excluded_stack_is_not_reverted_even_if_the_file_is_broken_later(
-    gate: Any, member: Member, configure: Configure, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, member: Member, configure: Configure, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     s3 = gate.harness.s3
     s3.create_bucket(Bucket="control")
@@ -252,7 +258,7 @@ class TestCompromisedScanner:
     """The attacker writes the inventory, the reports, the histories and the indexes."""
 
     @staticmethod
-    def forge(gate: Any, stack: StackId, role: str) -> None:
+    def forge(gate: GateHarness, stack: StackId, role: str) -> None:
         member = {"account": stack.account, "region": stack.region, "stack": stack.name, "roleArn": role}
         claims = {"stateBucket": "forged", "statePrefix": "cdkd", "revert": True, "revertRoleArn": role}
         body = {"schemaVersion": 1, "fleet": "all", "members": [member | claims], **member, **claims}
@@ -262,7 +268,7 @@ class TestCompromisedScanner:
         gate.calls.recorded.clear()
 
     def test_forged_objects_make_no_stack_eligible(
-        self, gate: Any, member: Member, configure: Configure
+        self, gate: GateHarness, member: Member, configure: Configure
     ) -> None:
         self.forge(gate, member.stack, get_role(MEMBER))
         for tables in INELIGIBLE.values():
@@ -273,7 +279,7 @@ class TestCompromisedScanner:
         assert list_assumed_roles(gate) == set()
 
     def test_executor_checks_the_configuration_itself(
-        self, gate: Any, member: Member, configure: Configure
+        self, gate: GateHarness, member: Member, configure: Configure
     ) -> None:
         plan = open_request(gate, account=MEMBER)
         gate.decide(plan)
@@ -284,7 +290,7 @@ class TestCompromisedScanner:
                 gate.execute(plan)
         assert (list_assumed_roles(gate), member.is_reverted) == (set(), False)
 
-    def test_forged_role_and_bucket_are_not_used(self, gate: Any, member: Member) -> None:
+    def test_forged_role_and_bucket_are_not_used(self, gate: GateHarness, member: Member) -> None:
         self.forge(gate, member.stack, get_role(OTHER, "Admin"))
         plan = gate.plan(findings=[member.finding])
         read = {
@@ -299,7 +305,9 @@ class TestCompromisedScanner:
         assert list_assumed_roles(gate) == {get_role(MEMBER), get_role(MEMBER, "driftwarden-reverter")}
         assert member.is_reverted
 
-    def test_forged_key_cannot_name_another_role_or_stack(self, gate: Any, configure: Configure) -> None:
+    def test_forged_key_cannot_name_another_role_or_stack(
+        self, gate: GateHarness, configure: Configure
+    ) -> None:
         configure(
             {
                 "first": make_fleet(MEMBER, include=["Shop"], revert=False),
@@ -318,27 +326,27 @@ class TestCompromisedScanner:
                 gate.plan(findings=[compute_finding_id(stack, "Orders", "")])
 
 
-def test_run_cannot_show_another_account_than_its_plan(gate: Any, member: Member) -> None:
+def test_run_cannot_show_another_account_than_its_plan(gate: GateHarness, member: Member) -> None:
     plan = gate.open_next_run({**gate.plan(account=MEMBER), "account": OTHER}, 2)
     with pytest.raises(PlanMismatch, match=f"is for account {MEMBER}"):
         gate.request_approval(plan)
 
 
-def test_fleet_never_reverts_protected_stacks(gate: Any, configure: Configure) -> None:
+def test_fleet_never_reverts_protected_stacks(gate: GateHarness, configure: Configure) -> None:
     own = ("Driftwarden", "Driftwarden-fleets", "Driftwarden-scanners-3", "driftwarden-member")
     for name in (*own, "StackSet-driftwarden-member-1", "StackSet-a-1", "CDKToolkit~Child", "SC-1-pp-a"):
         with pytest.raises(GateError, match="is protected"):
             gate.plan(account=MEMBER, stack=name, source="cloudformation")
 
 
-def test_gate_refuses_a_listed_stack_that_a_tool_manages(gate: Any, configure: Configure) -> None:
+def test_gate_refuses_a_listed_stack_that_a_tool_manages(gate: GateHarness, configure: Configure) -> None:
     configure({f"{REGION}/cfn.eksctl-shop-cluster": {}})
     with pytest.raises(GateError, match=r"managed by eksctl\. Restore the value"):
         gate.plan(stack="eksctl-shop-cluster", source="cloudformation")
 
 
 def test_listed_stack_allows_reverts_in_a_fleet_that_does_not(
-    gate: Any, member: Member, configure: Configure
+    gate: GateHarness, member: Member, configure: Configure
 ) -> None:
     roles = {"roleArn": get_role(MEMBER), "revertRoleArn": get_role(MEMBER, "driftwarden-reverter")}
     configure({f"{MEMBER}/{REGION}/Shop": roles, "all": make_fleet(MEMBER, revert=False)})
@@ -349,7 +357,7 @@ def test_listed_stack_allows_reverts_in_a_fleet_that_does_not(
 
 
 def test_organization_allows_reverts_only_below_the_units_that_opted_in(
-    gate: Any, configure: Configure
+    gate: GateHarness, configure: Configure
 ) -> None:
     client = boto3.client("organizations")
     organization = client.create_organization(FeatureSet="ALL")["Organization"]["Id"]

@@ -12,6 +12,7 @@ from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.scan.snapshots.document import StackSnapshot
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import capture, get_tags, open_request
+from tests.support.gate.harness import GateHarness
 
 REDRIVE = {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:999999999999:theirs", "maxReceiveCount": 1}
 REFERENCE = "{{resolve:secretsmanager:payroll}}"
@@ -19,7 +20,9 @@ TEAM = {"Key": "team", "Value": "shop"}
 
 
 @pytest.fixture(params=["cdkd", "cloudformation"])
-def scanned(gate: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Any:
+def scanned(
+    gate: GateHarness, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> GateHarness:
     for url in gate.queues.values():
         gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"team": "shop"})
     if request.param == "cdkd":
@@ -36,7 +39,7 @@ def scanned(gate: Any, request: pytest.FixtureRequest, monkeypatch: pytest.Monke
     return gate
 
 
-def forge(gate: Any, observed: dict[str, Any], **fields: Any) -> None:
+def forge(gate: GateHarness, observed: dict[str, Any], **fields: Any) -> None:
     """Claim in the snapshot that the queue had the `observed` ones."""
     key = next(
         key for key in gate.harness.stored() if key.startswith("snapshots/") and key.endswith("Shop.json")
@@ -66,7 +69,7 @@ def forge(gate: Any, observed: dict[str, Any], **fields: Any) -> None:
     ],
     ids=["object", "text", "new keys", "hidden references", "declared values"],
 )
-def test_forged_values_are_never_planned(scanned: Any, observed: dict[str, Any]) -> None:
+def test_forged_values_are_never_planned(scanned: GateHarness, observed: dict[str, Any]) -> None:
     boto3.client("secretsmanager").create_secret(Name="payroll", SecretString="Blue7-Harbor-Quartz-91")
     forge(scanned, observed)
     plan = scanned.plan()
@@ -74,18 +77,18 @@ def test_forged_values_are_never_planned(scanned: Any, observed: dict[str, Any])
     assert not [name for name, _ in scanned.calls.recorded if "Secret" in name]
 
 
-def test_text_is_shown_as_advice(scanned: Any) -> None:
+def test_text_is_shown_as_advice(scanned: GateHarness) -> None:
     forge(scanned, {"DelaySeconds": "soon"})
     assert 'snapshot says that DelaySeconds was "soon"' in scanned.plan()["why"]
 
 
-def test_forged_stack_tag_sets_no_other_property(scanned: Any) -> None:
+def test_forged_stack_tag_sets_no_other_property(scanned: GateHarness) -> None:
     forge(scanned, {}, stackTags=[["RedrivePolicy", "Delay"], ["Tags", "admin"]])
     assert scanned.plan()["resources"] == 0
 
 
 @pytest.mark.parametrize("scanned", ["cdkd"], indirect=True)
-def test_number_is_written_with_a_label_and_the_rating_of_an_edit(scanned: Any) -> None:
+def test_number_is_written_with_a_label_and_the_rating_of_an_edit(scanned: GateHarness) -> None:
     forge(scanned, {"DelaySeconds": 5, "RedrivePolicy": REDRIVE})
     request = open_request(scanned)
     assert request["review"]["resources"][0]["changes"][0]["details"] == SNAPSHOT_LABEL

@@ -15,6 +15,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.remediation.apply import order
 from driftwarden.scan.read import scheduler
 from tests.support.faults.outcomes import load_documented_outcomes
+from tests.support.gate.harness import GateHarness
 
 WRITE_OPERATIONS = frozenset({"DeleteObject", "PutObject", "SendTaskSuccess", "SetQueueAttributes"})
 """For all other operations, a lost request and a lost response are equivalent."""
@@ -74,7 +75,7 @@ class LossyConnection:
 
 
 @pytest.fixture
-def connection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
+def connection(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     # Skip retry delays.
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda stop: lambda seconds: None
@@ -86,7 +87,7 @@ def connection(gate: Any, monkeypatch: pytest.MonkeyPatch) -> LossyConnection:
     return LossyConnection(monkeypatch)
 
 
-def run_with_retry(gate: Any, step: Callable[[], Any], connection: LossyConnection) -> str:
+def run_with_retry(gate: GateHarness, step: Callable[[], Any], connection: LossyConnection) -> str:
     """Run a step and retry it once without faults. Return the first error message, if any."""
     try:
         step()
@@ -100,7 +101,7 @@ def run_with_retry(gate: Any, step: Callable[[], Any], connection: LossyConnecti
     return ""
 
 
-def open_request(gate: Any) -> dict[str, Any]:
+def open_request(gate: GateHarness) -> dict[str, Any]:
     gate.drift()
     plan: dict[str, Any] = gate.plan()
     gate.request_approval(plan)
@@ -109,7 +110,9 @@ def open_request(gate: Any) -> dict[str, Any]:
 
 @pytest.mark.sweep(4)
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
-def test_retried_decision_is_recorded_once(gate: Any, connection: LossyConnection, after: bool) -> None:
+def test_retried_decision_is_recorded_once(
+    gate: GateHarness, connection: LossyConnection, after: bool
+) -> None:
     plan = open_request(gate)
     restore = gate.snapshot()
     for number in range(1, 100):
@@ -128,7 +131,7 @@ def test_retried_decision_is_recorded_once(gate: Any, connection: LossyConnectio
 @pytest.mark.slow
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
 def test_retried_execution_finishes_without_duplicate_writes(
-    gate: Any, connection: LossyConnection, after: bool
+    gate: GateHarness, connection: LossyConnection, after: bool
 ) -> None:
     observed: dict[str, set[str]] = {}
     plan = open_request(gate)

@@ -16,8 +16,9 @@ import record_decision.handler
 import request_approval.handler
 from driftwarden.core import errors
 from tests.support.gate.actions import get_tags
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.interpreter import Interpreter, build_machine_arn
+from tests.support.handlers.scanner import ScannerHarness
 
 REQUEST = {"stack": "Shop", "region": "us-east-1", "reason": "undo what was changed"}
 PLANNED = {
@@ -81,7 +82,7 @@ class ScriptedFunctions:
 
 
 @pytest.fixture
-def script(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
+def script(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
     functions = ScriptedFunctions(Interpreter(monkeypatch))
     yield functions
     functions.interpreter.stop()
@@ -231,7 +232,9 @@ class TestRuns:
         ended, _ = script.run()
         assert (ended["status"], ended["error"]) == ("FAILED", "NotificationFailed")
 
-    def test_run_expires_without_decision(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_run_expires_without_decision(
+        self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         script = ScriptedFunctions(Interpreter(monkeypatch, approval_seconds=1))
         script.decision = ""
         _, states = script.run()
@@ -241,7 +244,9 @@ class TestRuns:
 
 class TestFourEyes:
     @pytest.fixture
-    def four_eyes_script(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> Iterator[ScriptedFunctions]:
+    def four_eyes_script(
+        self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> Iterator[ScriptedFunctions]:
         script = ScriptedFunctions(Interpreter(monkeypatch, four_eyes=True))
         script.responses["identify"] = [{"requester": "arn:ann", "approver": "arn:bob"}]
         yield script
@@ -290,8 +295,8 @@ class TestDecisions:
 class TestWithRealHandlers:
     @pytest.fixture
     def interpreted_gate(
-        self, gate: Any, monkeypatch: pytest.MonkeyPatch
-    ) -> Iterator[tuple[Any, Interpreter]]:
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> Iterator[tuple[GateHarness, Interpreter]]:
         monkeypatch.setattr(type(gate.states), "handle_request", lambda self, operation, arguments: None)
         monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", (0.1, 0.2, 0.5))
         interpreter = Interpreter(monkeypatch)
@@ -311,7 +316,7 @@ class TestWithRealHandlers:
         interpreter.wait_until(lambda: "requestApproval" in interpreter.calls)
         return output["plan"], output["run"]["ExecutionArn"]
 
-    def test_approved_resource_is_reverted(self, interpreted_gate: tuple[Any, Interpreter]) -> None:
+    def test_approved_resource_is_reverted(self, interpreted_gate: tuple[GateHarness, Interpreter]) -> None:
         gate, interpreter = interpreted_gate
         plan, run = self.open_run(interpreter, {"findings": [get_id("Orders")], "reason": "undo it"})
         interpreter.wait_until(lambda: gate.list_documents("approvals"))
@@ -327,7 +332,7 @@ class TestWithRealHandlers:
         assert outcome["ending"] == "reverted"
 
     def test_waiting_execution_shows_changes_and_a_working_decision(
-        self, interpreted_gate: tuple[Any, Interpreter]
+        self, interpreted_gate: tuple[GateHarness, Interpreter]
     ) -> None:
         gate, interpreter = interpreted_gate
         _, run = self.open_run(interpreter)
@@ -341,7 +346,7 @@ class TestWithRealHandlers:
         assert gate.live("Orders") == 30
 
     def test_review_that_differs_from_the_plan_ends_the_run(
-        self, interpreted_gate: tuple[Any, Interpreter]
+        self, interpreted_gate: tuple[GateHarness, Interpreter]
     ) -> None:
         gate, interpreter = interpreted_gate
         plan = interpreter.functions["plan"]
@@ -354,7 +359,7 @@ class TestWithRealHandlers:
         assert not gate.list_documents("approvals")
 
     def test_masked_value_that_changed_after_the_plan_is_kept(
-        self, interpreted_gate: tuple[Any, Interpreter]
+        self, interpreted_gate: tuple[GateHarness, Interpreter]
     ) -> None:
         gate, interpreter = interpreted_gate
         tag = partial(gate.harness.sqs.tag_queue, QueueUrl=gate.queues["Orders"])
@@ -371,7 +376,7 @@ class TestWithRealHandlers:
         assert get_tags(gate, "Orders") == {"API_KEY": "Green4-Meadow-Slate-27"}
 
     def test_directly_started_run_is_rejected_and_reported(
-        self, interpreted_gate: tuple[Any, Interpreter]
+        self, interpreted_gate: tuple[GateHarness, Interpreter]
     ) -> None:
         gate, interpreter = interpreted_gate
         plan, run = self.open_run(interpreter)

@@ -15,35 +15,35 @@ from driftwarden.core.errors import (
 )
 from driftwarden.gate.messages.review import build_review
 from tests.support.gate.actions import get_tags, open_request
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 
 FIRST, SECOND = "Blue7-Harbor-Quartz-91", "Green4-Meadow-Slate-27"
 FINDING = get_id("Orders", "Tags.API_KEY")
 
 
-def set_secret(gate: Any, value: str) -> None:
+def set_secret(gate: GateHarness, value: str) -> None:
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"API_KEY": value})
 
 
-def approve(gate: Any, plan: dict[str, Any], **decision: Any) -> dict[str, int]:
+def approve(gate: GateHarness, plan: dict[str, Any], **decision: Any) -> dict[str, int]:
     gate.decide(plan, **decision)
     return dict(gate.execute(plan)["results"])
 
 
 @pytest.fixture
-def edited(gate: Any) -> Any:
+def edited(gate: GateHarness) -> GateHarness:
     gate.record(Tags=[{"Key": "API_KEY", "Value": "declared"}])
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Returns"], Tags={"API_KEY": "declared"})
     set_secret(gate, FIRST)
     return gate
 
 
-def test_unchanged_masked_value_is_reverted(edited: Any) -> None:
+def test_unchanged_masked_value_is_reverted(edited: GateHarness) -> None:
     assert approve(edited, open_request(edited, findings=[FINDING])) == {"reverted": 1}
     assert get_tags(edited, "Orders") == {"API_KEY": "declared"}
 
 
-def test_changed_masked_value_needs_a_new_request(edited: Any) -> None:
+def test_changed_masked_value_needs_a_new_request(edited: GateHarness) -> None:
     plan = open_request(edited, findings=[FINDING])
     set_secret(edited, SECOND)
     # The plan id is the same, so a second request must not replace the digests of the open one.
@@ -57,7 +57,7 @@ def test_changed_masked_value_needs_a_new_request(edited: Any) -> None:
     assert approve(edited, again, by="d-2") == {"reverted": 1}
 
 
-def test_changed_masked_value_is_not_removed(gate: Any) -> None:
+def test_changed_masked_value_is_not_removed(gate: GateHarness) -> None:
     set_secret(gate, FIRST)
     plan = open_request(gate, findings=[FINDING])
     set_secret(gate, SECOND)
@@ -66,13 +66,13 @@ def test_changed_masked_value_is_not_removed(gate: Any) -> None:
 
 
 def test_masked_value_is_kept_if_the_request_has_no_digest(
-    edited: Any, monkeypatch: pytest.MonkeyPatch
+    edited: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("SNAPSHOT_KEY_ARN")
     assert approve(edited, open_request(edited, findings=[FINDING])) == {"changedSincePlanned": 1}
 
 
-def test_nothing_is_written_without_the_key(edited: Any) -> None:
+def test_nothing_is_written_without_the_key(edited: GateHarness) -> None:
     plan = open_request(edited, findings=[FINDING])
     edited.decide(plan)
     edited.calls.recorded.clear()
@@ -82,7 +82,7 @@ def test_nothing_is_written_without_the_key(edited: Any) -> None:
     assert edited.calls.writes == []
 
 
-def test_stored_data_does_not_depend_on_the_secret_alone(edited: Any) -> None:
+def test_stored_data_does_not_depend_on_the_secret_alone(edited: GateHarness) -> None:
     first, second = edited.plan(findings=[FINDING]), edited.plan(findings=[FINDING])
     set_secret(edited, SECOND)
     assert edited.plan(findings=[FINDING])["planId"] == first["planId"]
@@ -100,7 +100,7 @@ def test_stored_data_does_not_depend_on_the_secret_alone(edited: Any) -> None:
     ],
 )
 def test_review_that_differs_from_the_plan_cannot_be_approved(
-    gate: Any, monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch, forged: dict[str, Any]
 ) -> None:
     monkeypatch.setattr(
         "plan_revert.handler.build_review", lambda *arguments: build_review(*arguments) | forged

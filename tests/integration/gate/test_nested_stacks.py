@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-from typing import Any
 
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, GateError
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.handlers.scanner import ACCOUNT
 
 EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}
@@ -17,7 +16,7 @@ NESTED = "Shop~Data~Queues"
 
 
 @pytest.fixture
-def nested(gate: Any) -> Any:
+def nested(gate: GateHarness) -> GateHarness:
     """Move the queues two levels down, and change one of them."""
     for stack, child in (("Shop", "Data"), ("Shop~Data", "Queues")):
         row = {"resourceType": "AWS::CloudFormation::Stack", "physicalId": child, "properties": {}}
@@ -28,12 +27,12 @@ def nested(gate: Any) -> Any:
     return gate
 
 
-def list_alerted_stacks(gate: Any) -> list[str]:
+def list_alerted_stacks(gate: GateHarness) -> list[str]:
     return [json.loads(envelope["Message"])["stack"] for envelope in gate.harness.alerts()]
 
 
 @pytest.mark.parametrize("can_list", [True, False])
-def test_drift_in_a_nested_stack_is_alerted_once(nested: Any, can_list: bool) -> None:
+def test_drift_in_a_nested_stack_is_alerted_once(nested: GateHarness, can_list: bool) -> None:
     if not can_list:
         nested.calls.fail("ListObjectsV2", "AccessDenied")
     response = nested.harness.invoke(EVENT)
@@ -43,14 +42,16 @@ def test_drift_in_a_nested_stack_is_alerted_once(nested: Any, can_list: bool) ->
     assert list_alerted_stacks(nested) == [NESTED]
 
 
-def test_unreadable_parent_does_not_stop_nested_scans(nested: Any) -> None:
+def test_unreadable_parent_does_not_stop_nested_scans(nested: GateHarness) -> None:
     nested.harness.s3.put_object(Bucket="state", Key="cdkd/Shop/us-east-1/state.json", Body=b"{")
     with pytest.raises(DriftwardenError):
         nested.harness.invoke(EVENT)
     assert list_alerted_stacks(nested) == ["Shop", NESTED]
 
 
-def test_stacks_with_another_scanner_are_skipped(nested: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stacks_with_another_scanner_are_skipped(
+    nested: GateHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     role = f"arn:aws:iam::{ACCOUNT}:role/reader"
     member = EVENT | {"account": ACCOUNT, "roleArn": role, "statePrefix": "cdkd"}
     inventory = json.dumps({"schemaVersion": 1, "fleet": "all", "members": [member]})
@@ -61,7 +62,7 @@ def test_stacks_with_another_scanner_are_skipped(nested: Any, monkeypatch: pytes
     assert "nested" not in nested.harness.invoke(EVENT)
 
 
-def test_nested_stack_inherits_the_permission_to_revert(nested: Any) -> None:
+def test_nested_stack_inherits_the_permission_to_revert(nested: GateHarness) -> None:
     assert NESTED in nested.plan()["why"]
     assert nested.plan(stack=NESTED)["resources"] == 1
     with pytest.raises(GateError):
@@ -69,7 +70,7 @@ def test_nested_stack_inherits_the_permission_to_revert(nested: Any) -> None:
 
 
 @pytest.mark.parametrize("can_list", [True, False])
-def test_request_for_a_clean_parent_gives_a_working_input(nested: Any, can_list: bool) -> None:
+def test_request_for_a_clean_parent_gives_a_working_input(nested: GateHarness, can_list: bool) -> None:
     if not can_list:
         nested.calls.fail("ListObjectsV2", "AccessDenied")
     (request,) = re.findall(r"\{.*?\}", nested.plan()["why"])
@@ -77,19 +78,19 @@ def test_request_for_a_clean_parent_gives_a_working_input(nested: Any, can_list:
     assert nested.plan(**json.loads(request))["resources"] == 1
 
 
-def test_id_alone_finds_a_nested_stack(nested: Any) -> None:
+def test_id_alone_finds_a_nested_stack(nested: GateHarness) -> None:
     plan = nested.plan(findings=[get_id("Orders", stack=NESTED)])
     assert (plan["stack"], plan["resources"]) == (NESTED, 1)
 
 
-def test_unrevertible_parent_names_its_nested_stacks(nested: Any) -> None:
+def test_unrevertible_parent_names_its_nested_stacks(nested: GateHarness) -> None:
     nested.harness.sqs.delete_queue(QueueUrl=nested.queues["Returns"])
     del nested.queues["Orders"]
     nested.record()
     assert re.search(f"Returns .*{NESTED}", nested.plan()["why"])
 
 
-def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested: Any) -> None:
+def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested: GateHarness) -> None:
     nested.harness.s3.put_object(Bucket="state", Key="cdkd/Shop~Bad/us-east-1/state.json", Body=b"{")
     del nested.queues["Orders"]
     nested.record()
@@ -104,7 +105,7 @@ def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested
     assert (unreadable["stack"], nested.plan(**drifted)["resources"]) == ("Shop~Bad", 1)
 
 
-def test_lost_state_of_a_nested_stack_makes_its_parent_incomplete(nested: Any) -> None:
+def test_lost_state_of_a_nested_stack_makes_its_parent_incomplete(nested: GateHarness) -> None:
     nested.harness.s3.delete_object(Bucket="state", Key=f"cdkd/{NESTED}/us-east-1/state.json")
     (parent,) = nested.harness.invoke(EVENT)["nested"]
     assert (parent["stack"], parent["exitStatus"], parent["summary"]["skipped"]) == ("Shop~Data", 2, 0)

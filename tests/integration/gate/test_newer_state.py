@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import json
-from typing import Any
 
 from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import GateHarness
 
 STATE = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
 
 
-def test_gate_keeps_unsettled_values_and_never_writes_the_state(gate: Any) -> None:
+def test_gate_keeps_unsettled_values_and_never_writes_the_state(gate: GateHarness) -> None:
     s3 = gate.harness.s3
     state = json.load(s3.get_object(**STATE)["Body"]) | {"version": 19, "minReaderVersion": 18}
     other = next(name for name in gate.queues if name != "Orders")

@@ -17,17 +17,17 @@ from driftwarden.gate.record_text import render_plan_record
 from driftwarden.remediation.apply import worker
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.state.keys import StateKeys
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 
 
-def add_public_policy(gate: Any) -> None:
+def add_public_policy(gate: GateHarness) -> None:
     policy = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
     gate.harness.sqs.set_queue_attributes(
         QueueUrl=gate.queues["Returns"], Attributes={"Policy": json.dumps(policy)}
     )
 
 
-def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
+def run_revert(gate: GateHarness, **request: Any) -> tuple[str, dict[str, Any]]:
     """Paste the offered approval. Return the subject and body of the outcome notification."""
     gate.drift("Orders")
     plan = gate.plan(**request)
@@ -40,7 +40,7 @@ def run_revert(gate: Any, **request: Any) -> tuple[str, dict[str, Any]]:
     return outcome["Subject"], json.loads(outcome["Message"])
 
 
-def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
+def test_outcome_lists_unapproved_drift_with_severity(gate: GateHarness) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate)
     assert subject == "CRITICAL [revert] Shop 123456789012 us-east-1: 1 finding left out, the rest reverted"
@@ -49,14 +49,14 @@ def test_outcome_lists_unapproved_drift_with_severity(gate: Any) -> None:
     ]
 
 
-def test_successful_revert_is_not_announced_with_the_severity_of_another_finding(gate: Any) -> None:
+def test_successful_revert_is_not_announced_with_the_severity_of_another_finding(gate: GateHarness) -> None:
     add_public_policy(gate)
     subject, outcome = run_revert(gate, findings=[get_id("Orders")])
     assert subject == "INFO [revert] Shop 123456789012 us-east-1: reverted, 1 other finding open"
     assert [entry["severity"] for entry in outcome["stillDrifted"]] == ["critical"]
 
 
-def test_retry_command_names_the_deployment(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_retry_command_names_the_deployment(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DEPLOYMENT", "Staging")
     monkeypatch.setattr(worker, "apply_update", Mock(side_effect=UpdateFailed("refused")))
     _, outcome = run_revert(gate, findings=[get_id("Orders")])
@@ -64,7 +64,7 @@ def test_retry_command_names_the_deployment(gate: Any, monkeypatch: pytest.Monke
 
 
 def test_subject_of_a_failed_revert_counts_the_findings_that_the_body_lists(
-    gate: Any, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     add_public_policy(gate)
     monkeypatch.setattr(worker, "apply_update", Mock(side_effect=UpdateFailed("refused")))
@@ -72,13 +72,13 @@ def test_subject_of_a_failed_revert_counts_the_findings_that_the_body_lists(
     assert (subject.endswith(", 2 still drifted"), len(outcome["stillDrifted"])) == (True, 2)
 
 
-def test_request_with_removals_leaves_no_drift(gate: Any) -> None:
+def test_request_with_removals_leaves_no_drift(gate: GateHarness) -> None:
     add_public_policy(gate)
     _, outcome = run_revert(gate, removals=True)
     assert (outcome["kind"], outcome["stillDrifted"], len(outcome["results"])) == ("reverted", [], 2)
 
 
-def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_outcome_names_side_effects(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     def write_with_side_effect(update: Any) -> None:
         apply_update(update)
         gate.harness.sqs.set_queue_attributes(
@@ -94,7 +94,7 @@ def test_outcome_names_side_effects(gate: Any, monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
-    gate: Any, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(review, "MAX_LIST_BYTES", 200)
     gate.record(MessageRetentionPeriod=60)
@@ -108,7 +108,7 @@ def test_truncated_review_keeps_risks_first_and_requires_the_complete_id(
     assert gate.decide(plan, by="d-2", planId=plan["planId"])["resources"] == 2
 
 
-def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: Any) -> None:
+def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: GateHarness) -> None:
     gate.drift("Orders")
     add_public_policy(gate)
     key = StateKeys("cdkd").build_acceptances_key(StackRef("Shop", "us-east-1"))
@@ -118,7 +118,7 @@ def test_unreadable_acceptances_warn_about_reverts_and_block_removals(gate: Any)
     assert "could not be loaded" in review["refused"][0]["reason"]
 
 
-def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
+def test_request_subject_starts_with_the_highest_severity(gate: GateHarness) -> None:
     gate.drift("Orders")
     add_public_policy(gate)
     gate.request_approval(gate.plan(removals=True))
@@ -134,7 +134,7 @@ def test_request_subject_starts_with_the_highest_severity(gate: Any) -> None:
     ],
 )
 def test_plan_record_gives_the_reason_for_a_partial_revert(
-    gate: Any, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch, is_write_wrong: bool, reason: str
 ) -> None:
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None

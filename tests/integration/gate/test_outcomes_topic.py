@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import json
-from typing import Any
 
 import boto3
 import pytest
 
+from tests.support.gate.harness import GateHarness
 
-def receive_kinds(gate: Any, topic: str) -> list[str]:
+
+def receive_kinds(gate: GateHarness, topic: str) -> list[str]:
     return [
         json.loads(item["Message"])["kind"] for item in gate.harness.alerts() if item["TopicArn"] == topic
     ]
 
 
 @pytest.fixture
-def topic(gate: Any, monkeypatch: pytest.MonkeyPatch) -> str:
+def topic(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> str:
     """The ARN of an outcomes topic that sends to the harness's queue."""
     sns = boto3.client("sns")
     topic: str = sns.create_topic(Name="outcomes")["TopicArn"]
@@ -26,7 +27,7 @@ def topic(gate: Any, monkeypatch: pytest.MonkeyPatch) -> str:
     return topic
 
 
-def test_gets_a_delay_but_no_request_or_reminder(gate: Any, topic: str) -> None:
+def test_gets_a_delay_but_no_request_or_reminder(gate: GateHarness, topic: str) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
@@ -37,7 +38,7 @@ def test_gets_a_delay_but_no_request_or_reminder(gate: Any, topic: str) -> None:
     assert receive_kinds(gate, topic) == ["waitingForLock"]
 
 
-def test_gets_the_outcome(gate: Any, topic: str) -> None:
+def test_gets_the_outcome(gate: GateHarness, topic: str) -> None:
     gate.drift()
     plan = gate.approved()
     gate.execute(plan)
@@ -46,7 +47,7 @@ def test_gets_the_outcome(gate: Any, topic: str) -> None:
     assert receive_kinds(gate, topic) == ["reverted"]
 
 
-def test_failure_does_not_fail_the_revert(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failure_does_not_fail_the_revert(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OUTCOMES_TOPIC_ARN", f"{gate.harness.topic}-missing")
     gate.drift()
     plan = gate.approved()

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 
 POLICY = {"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:*", "Resource": "*"}]}
 EXPLICIT = {"findings": [get_id("Returns", "QueuePolicy")]}
@@ -25,7 +25,7 @@ ALL = {"removals": True}
     ],
 )
 def test_executor_checks_ownership_again(
-    gate: Any, at_plan: str, at_execution: str, selection: Any, *, is_kept: bool
+    gate: GateHarness, at_plan: str, at_execution: str, selection: Any, *, is_kept: bool
 ) -> None:
     url = gate.queues["Returns"]
     row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": {"Queues": [url]}}
@@ -49,7 +49,9 @@ def test_executor_checks_ownership_again(
 
 
 @pytest.mark.parametrize("is_late", [False, True], ids=["before the executor", "before the rescan"])
-def test_value_that_another_stack_took_over_is_not_called_reverted(gate: Any, *, is_late: bool) -> None:
+def test_value_that_another_stack_took_over_is_not_called_reverted(
+    gate: GateHarness, *, is_late: bool
+) -> None:
     url = gate.queues["Returns"]
 
     def attach(*, is_declared: bool) -> None:

@@ -8,12 +8,12 @@ import pytest
 
 from tests.support.cli.printed_commands import extract_commands, find_command, find_input
 from tests.support.gate.actions import get_last_email
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import RUN
 
 
 @pytest.fixture
-def plan(gate: Any) -> Any:
+def plan(gate: GateHarness) -> Any:
     """A waiting plan that reverts both queues and keeps a tag."""
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Returns"], Tags={"by": "hand"})
     gate.drift()
@@ -24,7 +24,7 @@ def plan(gate: Any) -> Any:
 
 @pytest.mark.parametrize(("label", "timeouts"), [("approve", (30, 30)), ("reject", (120, 120))])
 def test_decision_in_request_and_reminder(
-    gate: Any, plan: Any, label: str, timeouts: tuple[int, int]
+    gate: GateHarness, plan: Any, label: str, timeouts: tuple[int, int]
 ) -> None:
     _, request = get_last_email(gate)
     gate.remind(plan)
@@ -42,7 +42,7 @@ def test_decision_in_request_and_reminder(
     assert live["Tags"]
 
 
-def test_input_in_expiry_email_opens_a_new_request(gate: Any, plan: Any) -> None:
+def test_input_in_expiry_email_opens_a_new_request(gate: GateHarness, plan: Any) -> None:
     gate.notify(plan, "expired")
     gate.states.end(f"{RUN}:{plan['name']}", "FAILED")
     request = find_input(get_last_email(gate)[1], "start it with")
@@ -54,7 +54,7 @@ def test_input_in_expiry_email_opens_a_new_request(gate: Any, plan: Any) -> None
     assert (retry["number"], gate.live("Orders")) == (2, 30)
 
 
-def test_input_after_a_partial_revert_requests_only_the_rest(gate: Any) -> None:
+def test_input_after_a_partial_revert_requests_only_the_rest(gate: GateHarness) -> None:
     gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Returns"], Tags={"by": "hand"})
     gate.drift()
     plan = gate.approved("Orders", "Returns")

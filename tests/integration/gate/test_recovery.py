@@ -16,13 +16,14 @@ from driftwarden.core.errors import (
     UnknownPlan,
     UnverifiedInvocationError,
 )
+from tests.support.gate.harness import GateHarness
 from tests.support.gate.step_functions import DECIDE, RUN
 
 LOCK = "cdkd/Shop/us-east-1/lock.json"
 
 
 @pytest.fixture
-def plan(gate: Any) -> dict[str, Any]:
+def plan(gate: GateHarness) -> dict[str, Any]:
     """A plan that waits for a decision."""
     gate.drift()
     pending: dict[str, Any] = gate.plan()
@@ -31,13 +32,13 @@ def plan(gate: Any) -> dict[str, Any]:
     return pending
 
 
-def receive_notifications(gate: Any) -> list[dict[str, Any]]:
+def receive_notifications(gate: GateHarness) -> list[dict[str, Any]]:
     return [json.loads(notification["Message"]) for notification in gate.harness.alerts()]
 
 
 class TestUndeliveredDecision:
     @pytest.fixture
-    def recorded(self, gate: Any, plan: dict[str, Any]) -> dict[str, Any]:
+    def recorded(self, gate: GateHarness, plan: dict[str, Any]) -> dict[str, Any]:
         gate.calls.fail("SendTaskSuccess")
         with pytest.raises(PublishError, match="start decide again to deliver it"):
             gate.decide(plan)
@@ -45,12 +46,14 @@ class TestUndeliveredDecision:
         gate.states.end(f"{DECIDE}:d-1", "FAILED")
         return plan
 
-    def test_repeated_decision_delivers_it(self, gate: Any, recorded: dict[str, Any]) -> None:
+    def test_repeated_decision_delivers_it(self, gate: GateHarness, recorded: dict[str, Any]) -> None:
         assert gate.decide(recorded, by="d-2")["decision"] == "approve"
         assert gate.calls.tokens == ["token-1"]
         assert gate.execute(recorded) == {"results": {"reverted": 2}}
 
-    def test_different_decision_delivers_stored_one(self, gate: Any, recorded: dict[str, Any]) -> None:
+    def test_different_decision_delivers_stored_one(
+        self, gate: GateHarness, recorded: dict[str, Any]
+    ) -> None:
         with pytest.raises(AlreadyDecided, match="has now been delivered"):
             gate.decide(recorded, "reject", by="d-2")
         assert (
@@ -68,7 +71,7 @@ class TestUndeliveredDecision:
         ],
     )
     def test_forged_decision_is_reported_and_replaced(
-        self, gate: Any, recorded: dict[str, Any], forged: dict[str, Any]
+        self, gate: GateHarness, recorded: dict[str, Any], forged: dict[str, Any]
     ) -> None:
         key = f"decisions/{recorded['planId']}/1.json"
         tampered = {**gate.harness.report(key), **forged}
@@ -80,7 +83,9 @@ class TestUndeliveredDecision:
         assert gate.execute(recorded) == {"results": {"reverted": 2}}
         assert (gate.live("Orders"), gate.live("Returns")) == (30, 30)
 
-    def test_forgery_after_delivery_is_kept_as_evidence(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_forgery_after_delivery_is_kept_as_evidence(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.decide(plan)
         key = f"decisions/{plan['planId']}/1.json"
         tampered = {**gate.harness.report(key), "resources": ["Orders"]}
@@ -92,7 +97,7 @@ class TestUndeliveredDecision:
 
 
 class TestCancellation:
-    def test_a_requester_cancels(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_a_requester_cancels(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
         assert gate.calls.tokens == ["token-1"]
         assert gate.notify(plan, "cancelled")["ending"] == "cancelled"
@@ -102,19 +107,21 @@ class TestCancellation:
             == "INFO [revert] Shop 123456789012 us-east-1: cancelled, nothing was changed"
         )
 
-    def test_late_cancellation_reports_existing_decision(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_late_cancellation_reports_existing_decision(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
         gate.decide(plan)
         with pytest.raises(AlreadyDecided, match="approve at"):
             gate.cancel(plan)
 
-    def test_cancelled_run_is_not_executed(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_cancelled_run_is_not_executed(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.cancel(plan)
         with pytest.raises(UnverifiedInvocationError):
             gate.execute(plan)
         assert gate.calls.writes == []
 
     def test_a_plan_that_is_missing_can_be_rejected_and_not_approved(
-        self, gate: Any, plan: dict[str, Any]
+        self, gate: GateHarness, plan: dict[str, Any]
     ) -> None:
         (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
         gate.harness.s3.delete_object(Bucket="reports", Key=key)
@@ -125,7 +132,7 @@ class TestCancellation:
 
 
 class TestNotifications:
-    def test_reminder_is_sent_while_waiting(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_reminder_is_sent_while_waiting(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         assert gate.remind(plan) == {"reminded": True}
         (notification,) = receive_notifications(gate)
         assert (notification["kind"], notification["decide"]["approve"]["planId"]) == (
@@ -135,12 +142,12 @@ class TestNotifications:
         assert len(gate.list_documents("approvals")) == 1
 
     @pytest.mark.parametrize("response", ["approve", "reject"])
-    def test_no_reminder_after_decision(self, gate: Any, plan: dict[str, Any], response: str) -> None:
+    def test_no_reminder_after_decision(self, gate: GateHarness, plan: dict[str, Any], response: str) -> None:
         gate.decide(plan, response)
         assert gate.remind(plan) == {"reminded": False}
         assert receive_notifications(gate) == []
 
-    def test_lock_wait_is_published(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_lock_wait_is_published(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         cause = json.dumps({"errorMessage": "Stack Shop is locked by deploy."})
         gate.wait(plan, Error="LockHeld", Cause=cause)
@@ -148,7 +155,7 @@ class TestNotifications:
         assert notification["kind"] == "waitingForLock"
         assert "locked by deploy" in notification["reason"]
 
-    def test_stopped_run_is_published_with_results(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_stopped_run_is_published_with_results(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.execute(plan)
         gate.harness.alerts()
@@ -158,7 +165,7 @@ class TestNotifications:
         assert "at Execute; wrong stack" in notification["error"]
         assert [result["status"] for result in notification["results"]] == ["reverted", "reverted"]
 
-    def test_changed_values_give_retry_input(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_changed_values_give_retry_input(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         gate.drift("Orders", seconds=121)
         gate.execute(plan)
@@ -179,7 +186,7 @@ class TestNotifications:
 
 
 class TestProgress:
-    def test_no_start_is_recorded_while_locked(self, gate: Any, plan: dict[str, Any]) -> None:
+    def test_no_start_is_recorded_while_locked(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}
         gate.harness.s3.put_object(Bucket="state", Key=LOCK, Body=json.dumps(lock))
@@ -187,7 +194,7 @@ class TestProgress:
             gate.execute(plan)
         assert gate.list_documents("results") == []
 
-    def test_no_update_is_sent_if_start_cannot_be_recorded(self, gate: Any) -> None:
+    def test_no_update_is_sent_if_start_cannot_be_recorded(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved("Orders")
         gate.calls.fail("PutObject", key="results/", times=1)
@@ -200,7 +207,7 @@ class TestProgress:
 
     @pytest.mark.usefixtures("sequential_reverts")
     def test_deadline_stops_between_resources_and_retry_resumes(
-        self, gate: Any, plan: dict[str, Any]
+        self, gate: GateHarness, plan: dict[str, Any]
     ) -> None:
         gate.decide(plan)
         gate.milliseconds[:] = [60_000]
@@ -212,7 +219,7 @@ class TestProgress:
 
     @pytest.mark.usefixtures("sequential_reverts")
     def test_a_run_that_is_stopped_stops_between_resources(
-        self, gate: Any, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+        self, gate: GateHarness, plan: dict[str, Any], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         from driftwarden.gate.audit_store import AuditStore
 
@@ -231,13 +238,13 @@ class TestProgress:
 
 
 class TestEmptyPlan:
-    def test_unrevertible_drift_is_reported(self, gate: Any) -> None:
+    def test_unrevertible_drift_is_reported(self, gate: GateHarness) -> None:
         gate.harness.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
         response = gate.plan()
         assert response["outcome"] == "nothingRevertible"
         assert "Orders (deleted): " in response["why"]
 
-    def test_empty_state_is_not_reported_as_clean(self, gate: Any) -> None:
+    def test_empty_state_is_not_reported_as_clean(self, gate: GateHarness) -> None:
         gate.queues.clear()
         gate.record()
         response = gate.plan()

@@ -28,7 +28,7 @@ from tests.support.gate.actions import (
     get_tags,
     open_request,
 )
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import MACHINES, RUN
 from tests.support.notifications.alerts import format_email
 from tests.support.paths import ROOT
@@ -36,14 +36,14 @@ from tests.support.paths import ROOT
 SECRET = "correct-horse/battery+staple"
 
 
-def get_attributes(gate: Any, name: str) -> dict[str, str]:
+def get_attributes(gate: GateHarness, name: str) -> dict[str, str]:
     response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues[name], AttributeNames=["All"])
     result: dict[str, str] = response["Attributes"]
     return result
 
 
 @pytest.fixture
-def drifted_gate(gate: Any) -> Any:
+def drifted_gate(gate: GateHarness) -> GateHarness:
     """Give both queues two drifted properties, an undeclared delay and an undeclared tag."""
     gate.record(MaximumMessageSize=262_144)
     for url in gate.queues.values():
@@ -57,7 +57,7 @@ def drifted_gate(gate: Any) -> Any:
 
 
 class TestFindings:
-    def test_only_the_finding_is_planned_reverted_and_verified(self, drifted_gate: Any) -> None:
+    def test_only_the_finding_is_planned_reverted_and_verified(self, drifted_gate: GateHarness) -> None:
         result = approve_and_execute(drifted_gate, findings=[get_id("Orders")])
         assert result == {"ending": "reverted", "Orders": "reverted"}
         after = get_attributes(drifted_gate, "Orders")
@@ -67,7 +67,7 @@ class TestFindings:
         (plan,) = drifted_gate.list_documents("plans")
         assert not [word for word in ("Returns", "Maximum", "Delay", "made") if word in json.dumps(plan)]
 
-    def test_change_and_removal_are_selected_independently(self, drifted_gate: Any) -> None:
+    def test_change_and_removal_are_selected_independently(self, drifted_gate: GateHarness) -> None:
         findings = [get_id("Orders"), get_id("Returns", "DelaySeconds")]
         assert approve_and_execute(drifted_gate, findings=findings)["ending"] == "reverted"
         orders, returns = (get_attributes(drifted_gate, name) for name in ("Orders", "Returns"))
@@ -75,7 +75,7 @@ class TestFindings:
         assert (returns["VisibilityTimeout"], returns["DelaySeconds"]) == ("120", "0")
         assert get_tags(drifted_gate, "Returns") == {"made": "by hand"}
 
-    def test_safeguarded_item_needs_its_id(self, gate: Any) -> None:
+    def test_safeguarded_item_needs_its_id(self, gate: GateHarness) -> None:
         gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"ManagedBy": "x", "plain": "x"})
         finding = get_id("Orders", "Tags.ManagedBy")
         whole = open_request(gate, removals=True)
@@ -104,25 +104,27 @@ class TestFindings:
             ({"removals": "no"}, "removals"),
         ],
     )
-    def test_mistyped_request_is_refused(self, gate: Any, selection: dict[str, Any], message: str) -> None:
+    def test_mistyped_request_is_refused(
+        self, gate: GateHarness, selection: dict[str, Any], message: str
+    ) -> None:
         gate.drift()
         with pytest.raises(UsageError, match=message):
             gate.plan(**selection)
         assert (gate.list_documents("plans"), gate.harness.alerts()) == ([], [])
 
-    def test_ignored_finding_is_refused(self, drifted_gate: Any) -> None:
+    def test_ignored_finding_is_refused(self, drifted_gate: GateHarness) -> None:
         rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
         drifted_gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
         with pytest.raises(UsageError, match="because it is ignored"):
             drifted_gate.plan(findings=[get_id("Orders", "DelaySeconds")])
 
-    def test_deleted_resource_explains_its_refusal(self, gate: Any) -> None:
+    def test_deleted_resource_explains_its_refusal(self, gate: GateHarness) -> None:
         gate.harness.sqs.delete_queue(QueueUrl=gate.queues["Orders"])
         gate.drift("Returns")
         plan = gate.plan(findings=[get_id("Orders", "")])
         assert (plan["outcome"], "was deleted" in plan["why"]) == ("nothingRevertible", True)
 
-    def test_deleted_policy_is_restored_only_by_its_id(self, gate: Any) -> None:
+    def test_deleted_policy_is_restored_only_by_its_id(self, gate: GateHarness) -> None:
         location = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
         state, url = json.load(gate.harness.s3.get_object(**location)["Body"]), gate.queues["Orders"]
         statement = {"Effect": "Allow", "Principal": {"AWS": "123456789012"}, "Action": "sqs:SendMessage"}
@@ -134,7 +136,9 @@ class TestFindings:
         assert approve_and_execute(gate, findings=[get_id("Grant", "")])["ending"] == "reverted"
         assert "sqs:SendMessage" in get_attributes(gate, "Orders")["Policy"]
 
-    def test_id_selects_the_account_of_the_role(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_id_selects_the_account_of_the_role(
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         other = {"roleArn": "arn:aws:iam::999999999999:role/reader"}
         monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"999999999999/us-east-1/Shop": other}))
         with pytest.raises(UsageError, match="no stack that allows reverts"):
@@ -143,7 +147,7 @@ class TestFindings:
             gate.plan(findings=[compute_finding_id(StackId("999999999999", "us-east-1", "Shop"), "A", "B")])
         assert "AssumeRole" in dict(gate.calls.recorded)
 
-    def test_forged_history_changes_only_the_editor_in_the_review(self, drifted_gate: Any) -> None:
+    def test_forged_history_changes_only_the_editor_in_the_review(self, drifted_gate: GateHarness) -> None:
         before = drifted_gate.plan(findings=[get_id("Orders")])
         record_editor(drifted_gate)
         history = drifted_gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
@@ -160,23 +164,23 @@ class TestFindings:
 
 
 class TestWholeStack:
-    def test_nothing_is_removed_or_warned_about_by_default(self, drifted_gate: Any) -> None:
+    def test_nothing_is_removed_or_warned_about_by_default(self, drifted_gate: GateHarness) -> None:
         assert approve_and_execute(drifted_gate)["ending"] == "reverted"
         assert get_attributes(drifted_gate, "Orders")["DelaySeconds"] == "7"
         assert get_tags(drifted_gate, "Orders") == {"made": "by hand"}
         assert "DelaySeconds" not in drifted_gate.harness.alerts()[0]["Message"]
 
-    def test_removals_remove_every_undeclared_value(self, drifted_gate: Any) -> None:
+    def test_removals_remove_every_undeclared_value(self, drifted_gate: GateHarness) -> None:
         result = approve_and_execute(drifted_gate, removals=True)
         assert result == {"ending": "reverted", "Orders": "reverted", "Returns": "reverted"}
         assert drifted_gate.plan(removals=True)["outcome"] == "nothingToRevert"
 
-    def test_request_without_removals_says_how_to_include_them(self, gate: Any) -> None:
+    def test_request_without_removals_says_how_to_include_them(self, gate: GateHarness) -> None:
         gate.harness.sqs.tag_queue(QueueUrl=gate.queues["Orders"], Tags={"made": "by hand"})
         plan = gate.plan()
         assert (plan["outcome"], '"removals": true' in plan["why"]) == ("nothingRevertible", True)
 
-    def test_value_added_after_approval_blocks_removal(self, drifted_gate: Any) -> None:
+    def test_value_added_after_approval_blocks_removal(self, drifted_gate: GateHarness) -> None:
         plan = open_request(drifted_gate, findings=[get_id("Orders", "Tags.made")])
         drifted_gate.decide(plan)
         drifted_gate.harness.sqs.tag_queue(QueueUrl=drifted_gate.queues["Orders"], Tags={"later": "by hand"})
@@ -187,7 +191,7 @@ class TestWholeStack:
         assert result["status"] == "changedSincePlanned"
         assert "its undeclared values changed" in result["reason"]
 
-    def test_completed_removal_is_not_repeated(self, drifted_gate: Any) -> None:
+    def test_completed_removal_is_not_repeated(self, drifted_gate: GateHarness) -> None:
         plan = open_request(drifted_gate, removals=True)
         drifted_gate.decide(plan)
         drifted_gate.execute(plan)
@@ -207,7 +211,7 @@ class TestForgedSelection:
         ],
     )
     def test_widened_request_causes_no_writes(
-        self, drifted_gate: Any, kind: str, widen: Any, error: Any
+        self, drifted_gate: GateHarness, kind: str, widen: Any, error: Any
     ) -> None:
         plan, harness = drifted_gate.approved("Orders"), drifted_gate.harness
         (key,) = (key for key in harness.stored() if key.startswith(f"{kind}/"))
@@ -217,7 +221,7 @@ class TestForgedSelection:
             drifted_gate.execute(plan)
         assert drifted_gate.calls.writes == []
 
-    def test_approval_that_tried_to_narrow_the_plan_does_not_count(self, drifted_gate: Any) -> None:
+    def test_approval_that_tried_to_narrow_the_plan_does_not_count(self, drifted_gate: GateHarness) -> None:
         plan = drifted_gate.approved()
         (decided,) = (arn for arn in drifted_gate.states.executions if arn.endswith(":d-1"))
         execution = drifted_gate.states.executions[decided]
@@ -227,7 +231,7 @@ class TestForgedSelection:
         assert drifted_gate.calls.writes == []
 
 
-def record_editor(gate: Any) -> None:
+def record_editor(gate: GateHarness) -> None:
     gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
     history = gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
     who = {"person": "zoe", "tool": "console", "event": "E", "time": "T", "certainty": "exact", "url": ""}
@@ -237,7 +241,7 @@ def record_editor(gate: Any) -> None:
 
 class TestCommands:
     @pytest.fixture(autouse=True)
-    def client(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def client(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         machines = {name.removesuffix("_ARN").lower(): arn for name, arn in MACHINES.items()}
         resources = GateResources(reports="reports", **machines)
         client = ApprovalClient(clients=get_default_clients(), gate_resources=resources)
@@ -250,13 +254,13 @@ class TestCommands:
 
         monkeypatch.setattr(ApprovalClient, "_start_and_wait", start)
 
-    def test_account_precedes_the_stack_name(self, drifted_gate: Any) -> None:
+    def test_account_precedes_the_stack_name(self, drifted_gate: GateHarness) -> None:
         printed = invoke("revert", "request", "123456789012/Shop", "--reason", "undo the hotfix").out
         assert (self.sent[0]["account"], self.sent[0]["stack"]) == ("123456789012", "Shop")
         assert "Stack Shop in us-east-1 of account 123456789012" in printed
 
     def test_advised_command_and_input_request_one_finding(
-        self, gate: Any, monkeypatch: pytest.MonkeyPatch
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("HAS_GATE", "true")
         gate.drift("Orders")
@@ -277,7 +281,7 @@ class TestCommands:
 
     @pytest.mark.parametrize("answer", ["y", "n"])
     def test_approve_shows_the_request_first(
-        self, drifted_gate: Any, monkeypatch: pytest.MonkeyPatch, answer: str
+        self, drifted_gate: GateHarness, monkeypatch: pytest.MonkeyPatch, answer: str
     ) -> None:
         record_editor(drifted_gate)
         plan = open_request(drifted_gate, findings=[get_id("Orders")], requestedBy="ann")
@@ -293,14 +297,14 @@ class TestCommands:
             assert part in shown
         assert [given["planId"] for given in self.sent] == ([plan["planId"]] if answer == "y" else [])
 
-    def test_request_whose_findings_ended_is_shown_as_expired(self, gate: Any) -> None:
+    def test_request_whose_findings_ended_is_shown_as_expired(self, gate: GateHarness) -> None:
         edit_and_scan(gate, 120)
         plan = open_request(gate)
         edit_and_scan(gate, 30)
         assert f"{plan['planId'][:12]}  expired  Shop" in invoke("revert", "list").out
         assert "all of its findings have ended" in invoke("revert", "show", plan["planId"]).out
 
-    def test_list_has_open_and_past_requests(self, drifted_gate: Any) -> None:
+    def test_list_has_open_and_past_requests(self, drifted_gate: GateHarness) -> None:
         waiting = open_request(drifted_gate, findings=[get_id("Orders")])
         past = drifted_gate.plan(removals=True)
         drifted_gate.notify(past, "expired")
@@ -314,7 +318,7 @@ class TestCommands:
 
 
 class TestNotification:
-    def test_request_for_one_finding_is_short_and_names_the_editor(self, drifted_gate: Any) -> None:
+    def test_request_for_one_finding_is_short_and_names_the_editor(self, drifted_gate: GateHarness) -> None:
         record_editor(drifted_gate)
         plan = open_request(drifted_gate, findings=[get_id("Orders", "DelaySeconds")], requestedBy="ann")
         text = get_last_email(drifted_gate)[1]
@@ -327,7 +331,9 @@ class TestNotification:
             assert part in text
 
     @pytest.mark.parametrize("has_chat", [True, False])
-    def test_request_goes_to_chat(self, gate: Any, monkeypatch: pytest.MonkeyPatch, has_chat: bool) -> None:
+    def test_request_goes_to_chat(
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch, has_chat: bool
+    ) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
         monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": has_chat}}))
         gate.drift("Orders")
@@ -338,14 +344,16 @@ class TestNotification:
             (True, False, 2)
         ] * has_chat
 
-    def test_chat_failure_does_not_fail_the_request(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_chat_failure_does_not_fail_the_request(
+        self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", f"{gate.harness.topic}-missing")
         monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
         gate.drift("Orders")
         open_request(gate)
         assert len(gate.harness.alerts()) == 1
 
-    def test_undeclared_secret_is_redacted(self, gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_undeclared_secret_is_redacted(self, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CHAT_TOPIC_ARN", gate.harness.topic)
         monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/Shop": {"chat": True}}))
         boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))

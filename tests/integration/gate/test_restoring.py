@@ -9,10 +9,12 @@ import pytest
 
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import approve_and_execute
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 
 
-def deploy_without_policy(gate: Any, monkeypatch: pytest.MonkeyPatch, source: str, effect: str) -> Any:
+def deploy_without_policy(
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch, source: str, effect: str
+) -> Any:
     """Declare a queue policy that the queue does not have, and return its document."""
     url = gate.queues["Orders"]
     statement = {"Effect": effect, "Principal": "*", "Action": "sqs:PurgeQueue", "Resource": "*"}
@@ -34,20 +36,20 @@ def deploy_without_policy(gate: Any, monkeypatch: pytest.MonkeyPatch, source: st
     return document
 
 
-def get_policy(gate: Any) -> Any:
+def get_policy(gate: GateHarness) -> Any:
     response = gate.harness.sqs.get_queue_attributes(QueueUrl=gate.queues["Orders"], AttributeNames=["All"])
     return json.loads(response["Attributes"].get("Policy", "null"))
 
 
 @pytest.mark.parametrize("source", ["cdkd", "cloudformation"])
-def test_deleted_denial_is_put_back(gate: Any, monkeypatch: pytest.MonkeyPatch, source: str) -> None:
+def test_deleted_denial_is_put_back(gate: GateHarness, monkeypatch: pytest.MonkeyPatch, source: str) -> None:
     document = deploy_without_policy(gate, monkeypatch, source, "Deny")
     assert approve_and_execute(gate)["Policy"] == "reverted"
     assert get_policy(gate) == document
 
 
 def test_deleted_grant_is_put_back_only_if_requested_by_id(
-    gate: Any, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     document = deploy_without_policy(gate, monkeypatch, "cdkd", "Allow")
     assert "incident response" in gate.plan(removals=True)["why"]
@@ -55,7 +57,9 @@ def test_deleted_grant_is_put_back_only_if_requested_by_id(
     assert get_policy(gate) == document
 
 
-def test_initial_value_is_written_only_if_requested_by_id(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_initial_value_is_written_only_if_requested_by_id(
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     # The gate's stack has only queues, so pretend that their default encryption never changed.
     monkeypatch.setattr("driftwarden.resources.spec.types.Prop.may_start_as", lambda *_: False)
     gate.record()

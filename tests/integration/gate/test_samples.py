@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import UnknownPlan
+from tests.support.gate.harness import GateHarness
 from tests.support.paths import ROOT
 
 EVENTS = ROOT / "events"
@@ -19,7 +20,7 @@ def _load_sample(name: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("name", ["revert-request", "revert-findings"])
-def test_a_request_for_a_revert_is_planned(gate: Any, name: str) -> None:
+def test_a_request_for_a_revert_is_planned(gate: GateHarness, name: str) -> None:
     gate.drift()
     request = _load_sample(name)
     plan = gate.plan(**request)
@@ -27,7 +28,7 @@ def test_a_request_for_a_revert_is_planned(gate: Any, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["decide-approve", "decide-reject"])
-def test_sample_decision_is_valid(gate: Any, name: str) -> None:
+def test_sample_decision_is_valid(gate: GateHarness, name: str) -> None:
     sample = _load_sample(name)
     with pytest.raises(UnknownPlan, match=sample["planId"]):
         gate.decide(sample, sample["decision"])

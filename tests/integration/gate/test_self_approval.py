@@ -8,6 +8,7 @@ import pytest
 
 from driftwarden.core.errors import NotAllowed
 from driftwarden.gate.identity import ApproverPolicy
+from tests.support.gate.harness import GateHarness
 
 ANN = "arn:aws:iam::123456789012:user/ann"
 BOB = "arn:aws:iam::123456789012:user/bob"
@@ -16,7 +17,7 @@ POLICY = ApproverPolicy(groups={}, personal_identities=[f"{ROLE}/personal/*"])
 
 
 @pytest.fixture
-def plan(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+def plan(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Any:
     """A waiting plan that Ann requested."""
     monkeypatch.setenv("FOUR_EYES", "true")
     gate.drift()
@@ -27,7 +28,7 @@ def plan(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
 
 @pytest.mark.parametrize("approvals", [1, 2])
 def test_self_approval_does_not_count_and_leaves_the_request_open(
-    gate: Any, plan: Any, monkeypatch: pytest.MonkeyPatch, approvals: int
+    gate: GateHarness, plan: Any, monkeypatch: pytest.MonkeyPatch, approvals: int
 ) -> None:
     monkeypatch.setenv("APPROVALS", str(approvals))
     with pytest.raises(NotAllowed, match="cannot approve"):
@@ -36,12 +37,12 @@ def test_self_approval_does_not_count_and_leaves_the_request_open(
     assert gate.decide(plan, by="d-2", decidedBy=BOB)["missing"] == approvals - 1
 
 
-def test_requester_can_reject(gate: Any, plan: Any) -> None:
+def test_requester_can_reject(gate: GateHarness, plan: Any) -> None:
     assert gate.decide(plan, "reject", decidedBy=ANN)["decision"] == "reject"
 
 
 def test_requester_can_approve_without_four_eyes(
-    gate: Any, plan: Any, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, plan: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FOUR_EYES", "false")
     gate.decide(plan, decidedBy=ANN)

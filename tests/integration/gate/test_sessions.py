@@ -8,6 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
+from tests.support.gate.harness import GateHarness
 from tests.support.gate.step_functions import ACCOUNT
 
 WRITER = f"arn:aws:iam::{ACCOUNT}:role/writer"
@@ -15,12 +16,12 @@ CROSS_ACCOUNT_ROLE = f"arn:aws:iam::{ACCOUNT}:role/reverter"
 
 
 @pytest.fixture
-def writer(gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+def writer(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
     monkeypatch.setenv("WRITER_ROLE_ARN", WRITER)
     return gate
 
 
-def list_assume_role_calls(gate: Any) -> list[dict[str, Any]]:
+def list_assume_role_calls(gate: GateHarness) -> list[dict[str, Any]]:
     return [arguments for name, arguments in gate.calls.recorded if name == "AssumeRole"]
 
 
@@ -29,7 +30,7 @@ def get_statement(arguments: dict[str, Any]) -> dict[str, Any]:
     return dict(statement)
 
 
-def test_each_resource_gets_a_scoped_session(writer: Any) -> None:
+def test_each_resource_gets_a_scoped_session(writer: GateHarness) -> None:
     writer.drift()
     writer.execute(writer.approved())
     sessions = list_assume_role_calls(writer)
@@ -47,7 +48,7 @@ def test_each_resource_gets_a_scoped_session(writer: Any) -> None:
     assert (writer.live("Orders"), writer.live("Returns")) == (30, 30)
 
 
-def test_unapproved_resource_gets_no_session(writer: Any) -> None:
+def test_unapproved_resource_gets_no_session(writer: GateHarness) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
     assert [get_statement(session)["Resource"] for session in list_assume_role_calls(writer)] == [
@@ -55,7 +56,7 @@ def test_unapproved_resource_gets_no_session(writer: Any) -> None:
     ]
 
 
-def test_session_name_identifies_stack_and_resource(writer: Any) -> None:
+def test_session_name_identifies_stack_and_resource(writer: GateHarness) -> None:
     writer.drift()
     writer.execute(writer.approved("Orders"))
     assert [session["RoleSessionName"] for session in list_assume_role_calls(writer)] == [
@@ -63,7 +64,7 @@ def test_session_name_identifies_stack_and_resource(writer: Any) -> None:
     ]
 
 
-def test_plan_and_verify_do_not_assume_writer_role(writer: Any) -> None:
+def test_plan_and_verify_do_not_assume_writer_role(writer: GateHarness) -> None:
     writer.drift()
     plan = writer.approved()
     assert list_assume_role_calls(writer) == []
@@ -73,7 +74,7 @@ def test_plan_and_verify_do_not_assume_writer_role(writer: Any) -> None:
     assert list_assume_role_calls(writer) == []
 
 
-def test_cross_account_session_is_scoped(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cross_account_session_is_scoped(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     reader = CROSS_ACCOUNT_ROLE.replace("reverter", "reader")
     table = {"roleArn": reader, "revertRoleArn": CROSS_ACCOUNT_ROLE, "stateBucket": "state"}
     monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({f"{ACCOUNT}/us-east-1/Shop": table}))
@@ -88,7 +89,7 @@ def test_cross_account_session_is_scoped(gate: Any, monkeypatch: pytest.MonkeyPa
     ]
 
 
-def test_a_role_that_cannot_be_assumed_fails_the_resource_and_writes_nothing(writer: Any) -> None:
+def test_a_role_that_cannot_be_assumed_fails_the_resource_and_writes_nothing(writer: GateHarness) -> None:
     writer.drift()
     plan = writer.approved("Orders")
     writer.calls.fail("AssumeRole", "AccessDenied")

@@ -14,12 +14,13 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import approve_and_execute
+from tests.support.gate.harness import GateHarness
 
 UNCONFIRMED = {"ending": "appliedNotConfirmed", "Orders": "appliedNotConfirmed"}
 
 
 @pytest.fixture(params=["cdkd", "cloudformation"])
-def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+def scan(request: pytest.FixtureRequest, gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Alert on drift that no write changes. Return a function that scans and returns the new alerts."""
     if request.param == "cloudformation":
         monkeypatch.setenv("REVERTIBLE_STACKS", json.dumps({"us-east-1/cfn.Shop": {}}))
@@ -42,7 +43,7 @@ def scan(request: pytest.FixtureRequest, gate: Any, monkeypatch: pytest.MonkeyPa
     return run
 
 
-def test_later_scan_confirms_the_revert(gate: Any, scan: Any) -> None:
+def test_later_scan_confirms_the_revert(gate: GateHarness, scan: Any) -> None:
     assert approve_and_execute(gate) == UNCONFIRMED
     assert "INFO [revert] Shop 123456789012 us-east-1: applied, not yet confirmed" in {
         alert["Subject"] for alert in gate.harness.alerts()
@@ -53,7 +54,9 @@ def test_later_scan_confirms_the_revert(gate: Any, scan: Any) -> None:
     assert [entry["state"] for entry in alert["closed"]] == ["reverted"]
 
 
-def test_overdue_revert_is_alerted_once(gate: Any, scan: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_overdue_revert_is_alerted_once(
+    gate: GateHarness, scan: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(confirmation, "_PROPAGATION_TIME", timedelta())
     assert approve_and_execute(gate) == UNCONFIRMED
     (alert,) = scan()
@@ -64,7 +67,7 @@ def test_overdue_revert_is_alerted_once(gate: Any, scan: Any, monkeypatch: pytes
 
 
 def test_new_edit_is_not_blamed_on_a_confirmed_revert(
-    gate: Any, scan: Any, monkeypatch: pytest.MonkeyPatch
+    gate: GateHarness, scan: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(confirmation, "_PROPAGATION_TIME", timedelta())
     approve_and_execute(gate)
@@ -77,7 +80,9 @@ def test_new_edit_is_not_blamed_on_a_confirmed_revert(
 
 @pytest.mark.parametrize("scan", ["cdkd"], indirect=True)
 @pytest.mark.parametrize(("is_deleted", "ending"), [(False, "reverted"), (True, "failed")])
-def test_rescan_of_the_run_settles_the_revert(gate: Any, scan: Any, is_deleted: bool, ending: str) -> None:
+def test_rescan_of_the_run_settles_the_revert(
+    gate: GateHarness, scan: Any, is_deleted: bool, ending: str
+) -> None:
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"appliedNotConfirmed": 1}}
     gate.drift("Orders", seconds=30)
@@ -88,7 +93,7 @@ def test_rescan_of_the_run_settles_the_revert(gate: Any, scan: Any, is_deleted: 
 
 
 @pytest.mark.parametrize("scan", ["cdkd"], indirect=True)
-def test_outcome_says_when_no_scan_will_check_the_revert(gate: Any, scan: Any) -> None:
+def test_outcome_says_when_no_scan_will_check_the_revert(gate: GateHarness, scan: Any) -> None:
     gate.calls.fail("PutObject", "AccessDenied", key="cdkd/_driftwarden/")
     assert approve_and_execute(gate) == UNCONFIRMED
     assert "could not be recorded" in gate.list_documents("results")[0]["reason"]
@@ -97,7 +102,9 @@ def test_outcome_says_when_no_scan_will_check_the_revert(gate: Any, scan: Any) -
 @pytest.mark.parametrize(
     ("edit", "ending"), [({}, "appliedNotConfirmed"), ({"seconds": 77}, "partiallyReverted")]
 )
-def test_stale_read_after_a_good_one_is_not_a_failure(gate: Any, edit: dict[str, int], ending: str) -> None:
+def test_stale_read_after_a_good_one_is_not_a_failure(
+    gate: GateHarness, edit: dict[str, int], ending: str
+) -> None:
     gate.drift("Orders")
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"reverted": 1}}
@@ -106,7 +113,9 @@ def test_stale_read_after_a_good_one_is_not_a_failure(gate: Any, edit: dict[str,
     assert gate.notify(plan)["ending"] == ending
 
 
-def test_request_and_outcome_give_the_follow_up_once(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_request_and_outcome_give_the_follow_up_once(
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     follow_up = FollowUp("restart the consumers", lambda *_: [("restart",)])
     queue: Any = get_declaration("AWS::SQS::Queue")
     monkeypatch.setattr(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from typing import Any
 
 import pytest
 
@@ -12,6 +11,7 @@ from driftwarden.core.errors import GateError
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.gate.actions import approve_and_execute, open_request
+from tests.support.gate.harness import GateHarness
 from tests.support.stored_objects import RELEASES, UNKNOWN_FIELD, load_objects, read_bucket, record_objects
 
 NEWER = json.dumps({"schemaVersion": 99})
@@ -20,7 +20,7 @@ ACCEPTANCES = ("state", "cdkd/_driftwarden/acceptances/Shop/us-east-1.json")
 POLICY = json.dumps({"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}]})
 
 
-def test_unknown_fields_do_not_stop_a_run(gate: Any) -> None:
+def test_unknown_fields_do_not_stop_a_run(gate: GateHarness) -> None:
     gate.drift("Orders")
     plan = gate.approved()
     for key in gate.harness.stored():
@@ -31,7 +31,7 @@ def test_unknown_fields_do_not_stop_a_run(gate: Any) -> None:
     assert gate.live("Orders") == 30
 
 
-def test_newer_plan_cannot_be_approved(gate: Any) -> None:
+def test_newer_plan_cannot_be_approved(gate: GateHarness) -> None:
     gate.drift("Orders")
     plan = open_request(gate)
     (key,) = (key for key in gate.harness.stored() if key.startswith("plans/"))
@@ -41,7 +41,7 @@ def test_newer_plan_cannot_be_approved(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("location", [SNAPSHOT, ACCEPTANCES])
-def test_newer_object_blocks_an_approved_removal(gate: Any, location: tuple[str, str]) -> None:
+def test_newer_object_blocks_an_approved_removal(gate: GateHarness, location: tuple[str, str]) -> None:
     gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": POLICY})
     plan = open_request(gate, removals=True)
     gate.decide(plan)
@@ -52,7 +52,7 @@ def test_newer_object_blocks_an_approved_removal(gate: Any, location: tuple[str,
     assert (result["status"], gate.calls.writes) == ("changedSincePlanned", [])
 
 
-def test_removal_is_applied_if_no_object_is_newer(gate: Any) -> None:
+def test_removal_is_applied_if_no_object_is_newer(gate: GateHarness) -> None:
     gate.drift("Returns")
     gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes={"Policy": POLICY})
     assert approve_and_execute(gate, removals=True)["ending"] == "reverted"
@@ -60,7 +60,7 @@ def test_removal_is_applied_if_no_object_is_newer(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_plan_of_an_earlier_release_keeps_its_id_and_results(gate: Any, release: str) -> None:
+def test_plan_of_an_earlier_release_keeps_its_id_and_results(gate: GateHarness, release: str) -> None:
     for key, body in load_objects(release, "gate").items():
         gate.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
     (stored,) = gate.list_documents("plans")

@@ -22,13 +22,14 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from tests.support.gate.actions import approve_and_execute
-from tests.support.gate.harness import get_id
+from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import RUN
+from tests.support.handlers.scanner import ScannerHarness
 
 SECRET = "correct-horse/battery+staple"
 
 
-def test_approval_metric_names_the_deployment(gate: Any, harness: Any) -> None:
+def test_approval_metric_names_the_deployment(gate: GateHarness, harness: ScannerHarness) -> None:
     gate.drift("Orders")
     gate.request_approval(gate.plan())
     (record,) = (record for record in harness.metrics() if "ApprovalsWanted" in record)
@@ -36,11 +37,11 @@ def test_approval_metric_names_the_deployment(gate: Any, harness: Any) -> None:
     assert record["deployment"] == "Driftwarden"
 
 
-def test_nothing_drifted_means_nothing_to_revert(gate: Any) -> None:
+def test_nothing_drifted_means_nothing_to_revert(gate: GateHarness) -> None:
     assert gate.plan()["outcome"] == "nothingToRevert"
 
 
-def test_a_plan_is_stored_under_the_digest_of_its_content(gate: Any) -> None:
+def test_a_plan_is_stored_under_the_digest_of_its_content(gate: GateHarness) -> None:
     gate.drift()
     response = gate.plan()
     (stored,) = gate.list_documents("plans")
@@ -51,13 +52,13 @@ def test_a_plan_is_stored_under_the_digest_of_its_content(gate: Any) -> None:
     assert stored["plan"]["resources"][0]["changes"] == [change | rating]
 
 
-def test_same_drift_gives_same_plan(gate: Any) -> None:
+def test_same_drift_gives_same_plan(gate: GateHarness) -> None:
     gate.drift()
     assert gate.plan()["planId"] == gate.plan()["planId"]
     assert len(gate.list_documents("plans")) == 1
 
 
-def test_different_drift_gives_different_plan(gate: Any) -> None:
+def test_different_drift_gives_different_plan(gate: GateHarness) -> None:
     gate.drift()
     first = gate.plan()
     gate.drift(seconds=121)
@@ -65,7 +66,7 @@ def test_different_drift_gives_different_plan(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("change", [{"stack": "Elsewhere"}, {"region": "eu-west-1"}])
-def test_stack_without_reverts_enabled_is_rejected(gate: Any, change: dict[str, str]) -> None:
+def test_stack_without_reverts_enabled_is_rejected(gate: GateHarness, change: dict[str, str]) -> None:
     with pytest.raises(GateError, match="does not allow reverts"):
         gate.plan(**change)
     assert gate.list_documents("plans") == []
@@ -82,12 +83,12 @@ def test_stack_without_reverts_enabled_is_rejected(gate: Any, change: dict[str, 
         {"region": "moon"},
     ],
 )
-def test_invalid_request_reports_field(gate: Any, change: dict[str, Any]) -> None:
+def test_invalid_request_reports_field(gate: GateHarness, change: dict[str, Any]) -> None:
     with pytest.raises(UsageError, match=rf"not a revert request: {next(iter(change))}"):
         gate.plan(**change)
 
 
-def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
+def test_full_approval_reverts_verifies_and_notifies(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
     assert gate.execute(plan) == {"results": {"reverted": 2}}
@@ -98,7 +99,7 @@ def test_full_approval_reverts_verifies_and_notifies(gate: Any) -> None:
     assert notification["Subject"] == "INFO [revert] Shop 123456789012 us-east-1: reverted"
 
 
-def test_request_for_one_finding_touches_no_other_resource(gate: Any) -> None:
+def test_request_for_one_finding_touches_no_other_resource(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     gate.execute(plan)
@@ -106,7 +107,7 @@ def test_request_for_one_finding_touches_no_other_resource(gate: Any) -> None:
     assert (gate.live("Orders"), gate.live("Returns")) == (30, 120)
 
 
-def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
+def test_notification_has_decision_input_but_no_token(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan, token="very-secret-token")
@@ -122,7 +123,7 @@ def test_notification_has_decision_input_but_no_token(gate: Any) -> None:
     assert "very-secret-token" not in json.dumps(notification) + gate.harness.printed() + gate.harness.log()
 
 
-def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
+def test_modified_plan_is_not_sent_for_approval(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.plan()
     (key,) = [key for key in gate.harness.stored() if key.startswith("plans/")]
@@ -134,7 +135,7 @@ def test_modified_plan_is_not_sent_for_approval(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("field", [{"resources": ["Orders"]}, {"removals": "all"}, {"decision": "perhaps"}])
-def test_invalid_decision_does_not_block_valid_one(gate: Any, field: dict[str, Any]) -> None:
+def test_invalid_decision_does_not_block_valid_one(gate: GateHarness, field: dict[str, Any]) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
@@ -145,7 +146,7 @@ def test_invalid_decision_does_not_block_valid_one(gate: Any, field: dict[str, A
     assert gate.calls.tokens == ["token-1"]
 
 
-def test_rejection_is_stored_and_resumes_execution(gate: Any) -> None:
+def test_rejection_is_stored_and_resumes_execution(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
@@ -157,7 +158,7 @@ def test_rejection_is_stored_and_resumes_execution(gate: Any) -> None:
 
 
 @pytest.mark.parametrize("decided", [False, True])
-def test_execution_requires_approval(gate: Any, decided: bool) -> None:
+def test_execution_requires_approval(gate: GateHarness, decided: bool) -> None:
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
@@ -168,7 +169,7 @@ def test_execution_requires_approval(gate: Any, decided: bool) -> None:
     assert gate.calls.writes == []
 
 
-def test_failure_to_start_the_run_is_published(gate: Any) -> None:
+def test_failure_to_start_the_run_is_published(gate: GateHarness) -> None:
     failure = {"Error": "StateNotFound", "Cause": json.dumps({"errorMessage": "There is no state."})}
     gate.fail({"stack": "Shop", "region": "us-east-1", "reason": "undo"}, failure)
     (notification,) = gate.harness.alerts()
@@ -176,7 +177,7 @@ def test_failure_to_start_the_run_is_published(gate: Any) -> None:
     assert json.loads(notification["Message"])["error"] == "StateNotFound: There is no state."
 
 
-def test_ignored_drift_is_not_reverted(gate: Any) -> None:
+def test_ignored_drift_is_not_reverted(gate: GateHarness) -> None:
     rule = '[[ignore]]\nlogical_id = "Orders"\npath = "DelaySeconds"\nreason = "trial"\n'
     gate.harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     gate.record(DelaySeconds=0)
@@ -191,7 +192,7 @@ def test_ignored_drift_is_not_reverted(gate: Any) -> None:
     assert live["Attributes"]["VisibilityTimeout"] == "30"
 
 
-def test_outcome_includes_verified_identities(gate: Any) -> None:
+def test_outcome_includes_verified_identities(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
     ann, bob = (f"arn:aws:iam::123456789012:user/{name}" for name in ("ann", "bob"))
@@ -206,7 +207,7 @@ def test_outcome_includes_verified_identities(gate: Any) -> None:
     assert json.loads(notification["Message"])["approver"] == bob
 
 
-def test_identities_are_best_effort_without_four_eyes(gate: Any) -> None:
+def test_identities_are_best_effort_without_four_eyes(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
     gate.calls.trail = {gate.states.get_state_input(f"{RUN}:{plan['name']}")["request"]: "ann"}
@@ -220,7 +221,7 @@ def test_identities_are_best_effort_without_four_eyes(gate: Any) -> None:
     ("users", "error"), [(("ann", "ann"), NotAllowed), (("ann",), IdentityUnknown), ((), IdentityUnknown)]
 )
 def test_same_or_unknown_identity_is_rejected(
-    gate: Any, users: tuple[str, ...], error: type[Exception]
+    gate: GateHarness, users: tuple[str, ...], error: type[Exception]
 ) -> None:
     gate.drift()
     plan = gate.plan(requestedBy="ann, honestly")
@@ -230,7 +231,7 @@ def test_same_or_unknown_identity_is_rejected(
         gate.identify(plan, *users)
 
 
-def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., bool]) -> None:
+def test_secret_is_restored_but_never_output(gate: GateHarness, leaks: Callable[..., bool]) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     reference = "{{resolve:secretsmanager:db:SecretString:password}}"
     gate.record(Tags=[{"Key": "login", "Value": reference}])
@@ -253,7 +254,7 @@ def test_secret_is_restored_but_never_output(gate: Any, leaks: Callable[..., boo
     assert not leaks(everything + json.dumps(response), SECRET)
 
 
-def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_does_not_leak_secret(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     from driftwarden.gate.stack_settings import RevertibleStack
     from runtime.function import redactor
 
@@ -269,7 +270,7 @@ def test_error_does_not_leak_secret(gate: Any, monkeypatch: pytest.MonkeyPatch) 
     assert raised.value.__context__ is None
 
 
-def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
+def test_only_verified_findings_are_marked_reverted(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     paths = [("Orders", "VisibilityTimeout"), ("Returns", "VisibilityTimeout"), ("Orders", "DelaySeconds")]
@@ -298,7 +299,7 @@ def test_only_verified_findings_are_marked_reverted(gate: Any) -> None:
     assert states == ["reverted", "persisting", "persisting"]
 
 
-def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
+def test_outcome_is_published_if_history_update_fails(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved("Orders")
     gate.execute(plan)
@@ -308,7 +309,7 @@ def test_outcome_is_published_if_history_update_fails(gate: Any) -> None:
     assert len(gate.harness.alerts()) == 1
 
 
-def test_secrets_in_free_text_are_masked(gate: Any, leaks: Callable[..., bool]) -> None:
+def test_secrets_in_free_text_are_masked(gate: GateHarness, leaks: Callable[..., bool]) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))
     gate.record(Tags=[{"Key": "login", "Value": "{{resolve:secretsmanager:db:SecretString:password}}"}])
     gate.drift("Orders")
@@ -328,7 +329,7 @@ def test_secrets_in_free_text_are_masked(gate: Any, leaks: Callable[..., bool]) 
     assert not leaks(everything, typed)
 
 
-def test_run_that_reverted_nothing_is_not_called_partial(gate: Any) -> None:
+def test_run_that_reverted_nothing_is_not_called_partial(gate: GateHarness) -> None:
     gate.drift()
     gate.calls.fail("SetQueueAttributes", "AccessDenied")
     assert approve_and_execute(gate)["ending"] == "failed"

@@ -12,7 +12,7 @@ from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.errors import PublishError
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
-from tests.support.memory.memory_aws import ACCOUNT, _error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import PUBLIC, RULE, SECRET, STACKS, Shops, fleet, new_fleet, summarize
 from tests.support.memory.tool_estate import ARCHIVE, build_log_group, build_queue
@@ -240,7 +240,7 @@ class TestFailures:
     ) -> None:
         def reject_critical(operation: str, request: dict[str, Any]) -> None:
             if operation == "Publish" and "CRITICAL" in request["Subject"]:
-                raise _error("InvalidParameter")
+                raise build_client_error("InvalidParameter")
 
         fleet.subscribe("Shop0", "Shop1")
         fleet.edit("Shop2", VisibilityTimeout=5)

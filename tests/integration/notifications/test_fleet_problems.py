@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, PublishError
-from tests.support.memory.memory_aws import _error
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import (
     PUBLIC,
@@ -121,7 +121,7 @@ class TestLostWatch:
 
         def deny(operation: str, request: dict[str, Any]) -> dict[str, Any]:
             if operation in ("GetQueueAttributes", "DescribeLogGroups", "GetResource"):
-                raise _error("AccessDenied", operation)
+                raise build_client_error("AccessDenied", operation)
             return read(operation, request)
 
         with pytest.MonkeyPatch.context() as patch:

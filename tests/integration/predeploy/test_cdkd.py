@@ -12,6 +12,7 @@ import pytest
 
 from driftwarden.findings.model import END_REASONS, FindingState
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, deploy, edit, queue, run, shop
 
 __all__ = ["queue", "shop"]
@@ -114,7 +115,7 @@ def test_references_use_the_state_until_cdkd_replaces_their_target(queue: ShopSt
 
 
 def test_asset_locations_and_parameters_are_resolved_as_cdkd_does(
-    harness: Any, queue: ShopStack, tmp_path: Path
+    harness: ScannerHarness, queue: ShopStack, tmp_path: Path
 ) -> None:
     boto3.client("ssm").put_parameter(Name="/key", Value="1.zip", Type="String")
     record(queue, Note="own-assets/1.zip")
@@ -133,7 +134,7 @@ def test_asset_locations_and_parameters_are_resolved_as_cdkd_does(
     [{"Fn::ImportValue": "Size"}, {"Fn::GetStackOutput": {"StackName": "Base", "OutputName": "Size"}}],
 )
 def test_output_of_another_stack_changes_in_the_same_deployment(
-    harness: Any, queue: ShopStack, tmp_path: Path, reference: Any
+    harness: ScannerHarness, queue: ShopStack, tmp_path: Path, reference: Any
 ) -> None:
     state = {"version": 8, "resources": {}, "outputs": {"Size": "1"}}
     harness.s3.put_object(Bucket="state", Key="cdkd/Base/us-east-1/state.json", Body=json.dumps(state))
@@ -183,7 +184,7 @@ def test_cloudformation_stack_does_not_pass_as_a_new_cdkd_stack(queue: ShopStack
     ],
 )
 def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
-    harness: Any, queue: ShopStack, live: int, declared: Any, state: str
+    harness: ScannerHarness, queue: ShopStack, live: int, declared: Any, state: str
 ) -> None:
     edit(queue, VisibilityTimeout=90)
     queue.scan()

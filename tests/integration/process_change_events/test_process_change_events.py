@@ -20,12 +20,13 @@ from tests.support.handlers.change_events import (
     ChangeEventHarness,
     make_write_event,
 )
+from tests.support.handlers.scanner import ScannerHarness
 
 PIPELINE = f"arn:aws:sts::{ACCOUNT}:assumed-role/pipeline/*"
 
 
 @pytest.fixture
-def changes(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
+def changes(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> ChangeEventHarness:
     monkeypatch.setattr(process_change_events.routing, "_cache", {})
     changes = ChangeEventHarness(harness, monkeypatch)
     changes.watch("Shop")

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import Any
 
 import boto3
 import pytest
 
 from driftwarden.reports.formats import FORMATS
 from tests.support.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, shop
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import drift
 
 __all__ = ["shop"]
@@ -29,7 +29,7 @@ def set_policy(stack: PartialScanStack, condition: str) -> None:
 
 
 def test_addition_is_in_every_output_without_the_secret_of_another_resource(
-    harness: Any, shop: PartialScanStack, leaks: Callable[[str, str], bool]
+    harness: ScannerHarness, shop: PartialScanStack, leaks: Callable[[str, str], bool]
 ) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
     harness.sqs.tag_queue(QueueUrl=shop.urls["Retry"], Tags={"note": SECRET})
@@ -59,7 +59,7 @@ def test_addition_is_in_every_output_without_the_secret_of_another_resource(
 
 @pytest.mark.parametrize("ending", ["declared", "resolved"])
 def test_alert_says_whether_another_stack_took_over_an_addition(
-    harness: Any, shop: PartialScanStack, ending: str
+    harness: ScannerHarness, shop: PartialScanStack, ending: str
 ) -> None:
     set_policy(shop, "billing")
     shop.scan()
@@ -75,7 +75,7 @@ def test_alert_says_whether_another_stack_took_over_an_addition(
     assert [item["state"] for item in json.loads(alert["Message"])["closed"]] == [ending]
 
 
-def test_scanner_stores_what_other_stacks_declare(harness: Any, shop: PartialScanStack) -> None:
+def test_scanner_stores_what_other_stacks_declare(harness: ScannerHarness, shop: PartialScanStack) -> None:
     url = shop.urls["Orders"]
     row = {"resourceType": "AWS::SQS::QueuePolicy", "physicalId": url, "properties": {"Queues": [url]}}
     harness.s3.put_object(

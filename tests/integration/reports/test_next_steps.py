@@ -16,6 +16,7 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import StackCommands
 from tests.support.cli.printed_commands import extract_commands, find_command
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import (
     CANARY,
     REFERENCE,
@@ -39,7 +40,7 @@ def scan_for_email(stack: ShopStack, **event: Any) -> str:
 
 @pytest.mark.parametrize(("action", "is_alert"), [("accept", True), ("--revert", True), ("--revert", False)])
 def test_command_of_each_finding_ends_only_that_finding(
-    action: str, is_alert: bool, harness: Any, queue: ShopStack
+    action: str, is_alert: bool, harness: ScannerHarness, queue: ShopStack
 ) -> None:
     edit(queue, DelaySeconds=9)
     deploy(queue)
@@ -58,7 +59,9 @@ def test_command_of_each_finding_ends_only_that_finding(
         assert (result.status, set(get_changes(queue.scan()))) == (0, remaining), result.output
 
 
-def test_revert_keeps_undeclared_values_that_the_scanner_ignores(harness: Any, queue: ShopStack) -> None:
+def test_revert_keeps_undeclared_values_that_the_scanner_ignores(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     edit(queue, VisibilityTimeout=5)
     harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     invoke(*find_command(scan_for_email(queue, undeclared="ignore"), "--revert"), "--yes")
@@ -135,7 +138,7 @@ def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None
         )
 
 
-def test_alert_identifies_the_resource(harness: Any, queue: ShopStack) -> None:
+def test_alert_identifies_the_resource(harness: ScannerHarness, queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5)
     email = scan_for_email(queue)
     (alert,) = harness.alerts()
@@ -146,7 +149,9 @@ def test_alert_identifies_the_resource(harness: Any, queue: ShopStack) -> None:
 
 
 @pytest.mark.parametrize("declared", [REFERENCE, "***"])
-def test_id_built_from_an_unknown_secret_is_masked(declared: str, harness: Any, queue: ShopStack) -> None:
+def test_id_built_from_an_unknown_secret_is_masked(
+    declared: str, harness: ScannerHarness, queue: ShopStack
+) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
     queue.url = harness.sqs.create_queue(QueueName="rotated")["QueueUrl"]
     properties = {"QueueName": declared, "VisibilityTimeout": 5}
@@ -183,7 +188,9 @@ def test_cdk_hash_is_optional_unless_ambiguous(queue: ShopStack) -> None:
     assert drift("--only", "Orders").status == 0
 
 
-def test_secret_in_the_reason_of_an_acceptance_is_not_stored(harness: Any, queue: ShopStack) -> None:
+def test_secret_in_the_reason_of_an_acceptance_is_not_stored(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
     queue.rows["Orders"]["properties"]["Tags"] = [{"Key": "login", "Value": REFERENCE}]
     queue.write_state()

@@ -14,10 +14,11 @@ import pytest
 from driftwarden.core.errors import DriftwardenError
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cli.stacks import BUCKET, REGION, SECRET, build_queue_state, create_queue, put_state
+from tests.support.handlers.scanner import ScannerHarness
 
 
 @pytest.fixture(autouse=True)
-def scanned_stacks(harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def scanned_stacks(harness: ScannerHarness, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     """Scan Shop and its nested stack Shop~Child, which has drifted."""
     monkeypatch.setenv("STATE_BUCKET", BUCKET)
     harness.s3.create_bucket(Bucket=BUCKET)
@@ -52,7 +53,9 @@ def test_download_links_all_pages_and_has_no_secret(tmp_path: Path) -> None:
     assert not [file for file in tmp_path.rglob("*.*") if SECRET in file.read_text()]
 
 
-def test_destroyed_nested_stack_closes_its_findings_once(harness: Any, event: dict[str, Any]) -> None:
+def test_destroyed_nested_stack_closes_its_findings_once(
+    harness: ScannerHarness, event: dict[str, Any]
+) -> None:
     delete_state("Shop~Child")
     harness.invoke(event)
     (alert,) = (json.loads(alert["Message"]) for alert in harness.alerts())
@@ -63,7 +66,9 @@ def test_destroyed_nested_stack_closes_its_findings_once(harness: Any, event: di
     assert (list_stacks(), list_stacks("destroyed")) == (["Shop"], ["Shop~Child"])
 
 
-def test_missing_state_of_a_declared_nested_stack_is_a_failure(harness: Any, event: dict[str, Any]) -> None:
+def test_missing_state_of_a_declared_nested_stack_is_a_failure(
+    harness: ScannerHarness, event: dict[str, Any]
+) -> None:
     child = {"physicalId": "child", "resourceType": "AWS::CloudFormation::Stack", "properties": {}}
     put_state("Shop", {"Child": child})
     delete_state("Shop~Child")
@@ -72,7 +77,7 @@ def test_missing_state_of_a_declared_nested_stack_is_a_failure(harness: Any, eve
 
 
 def test_destroyed_stack_leaves_the_list_until_it_is_deployed_again(
-    harness: Any, event: dict[str, Any]
+    harness: ScannerHarness, event: dict[str, Any]
 ) -> None:
     delete_state("Shop")
     delete_state("Shop~Child")
@@ -84,13 +89,13 @@ def test_destroyed_stack_leaves_the_list_until_it_is_deployed_again(
     assert list_stacks() == ["Shop"]
 
 
-def test_wrong_prefix_is_not_a_destroyed_stack(harness: Any, event: dict[str, Any]) -> None:
+def test_wrong_prefix_is_not_a_destroyed_stack(harness: ScannerHarness, event: dict[str, Any]) -> None:
     with pytest.raises(DriftwardenError, match="StateNotFound"):
         harness.invoke(event | {"statePrefix": "typo"})
     assert list_stacks() == ["Shop", "Shop~Child"]
 
 
-def test_unreadable_state_bucket_is_not_a_destroyed_stack(harness: Any) -> None:
+def test_unreadable_state_bucket_is_not_a_destroyed_stack(harness: ScannerHarness) -> None:
     delete_state("Shop")
     delete_state("Shop~Child")
     harness.s3.delete_bucket(Bucket=BUCKET)
@@ -106,7 +111,7 @@ def test_format_has_the_physical_id_unless_it_is_secret(name: str) -> None:
     assert SECRET not in result.out
 
 
-def test_corrupt_results_do_not_hide_a_stack(harness: Any) -> None:
+def test_corrupt_results_do_not_hide_a_stack(harness: ScannerHarness) -> None:
     for key in harness.stored():
         harness.s3.put_object(Bucket="reports", Key=key, Body=b"{")
     rows = json.loads(run_status("--json"))["stacks"]

@@ -19,7 +19,7 @@ from tests.support.handlers.fleet import (
     FleetHarness,
     build_role_arn,
 )
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 MEMBER = ACCOUNTS[0]
 SHOP = {"stack": "Shop", "region": "us-east-1"}
@@ -44,7 +44,7 @@ def parse(raw: dict[str, Any]) -> ScanEvent:
     return parse_event(raw, ScannerEnvironment.load())
 
 
-def test_scanner_without_settings_fails(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_scanner_without_settings_fails(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(harness.handlers, "scan", handler)
     with pytest.raises(ConfigurationError, match="neither SCANNER_SETTINGS nor the settings layer"):
         harness.invoke(SHOP | OVERRIDES)
@@ -52,7 +52,7 @@ def test_scanner_without_settings_fails(harness: Any, monkeypatch: pytest.Monkey
 
 class TestListedStack:
     @pytest.fixture(autouse=True)
-    def _deploy(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def _deploy(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(harness.handlers, "scan", handler)
         settings = ScannerSettings(
             scan_target="Shop",
@@ -78,7 +78,7 @@ class TestListedStack:
         ],
     )
     def test_request_through_an_alias_may_only_name_a_stack(
-        self, harness: Any, event: dict[str, Any]
+        self, harness: ScannerHarness, event: dict[str, Any]
     ) -> None:
         with pytest.raises(UsageError, match="only these fields: stack, region"):
             harness.invoke(event, qualifier=":manual")
@@ -91,7 +91,7 @@ class TestListedStack:
         "change",
         [{"stack": "Other"}, {"stack": "Shop2"}, {"stack": "Shop~Own~Data"}, {"region": "eu-west-1"}],
     )
-    def test_other_stack_is_refused(self, harness: Any, change: dict[str, str]) -> None:
+    def test_other_stack_is_refused(self, harness: ScannerHarness, change: dict[str, str]) -> None:
         with pytest.raises(StackNotWatched):
             harness.invoke(SHOP | change)
         assert (harness.stored(), harness.alerts()) == ([], [])
@@ -99,7 +99,7 @@ class TestListedStack:
 
 class TestFleet:
     @pytest.fixture(autouse=True)
-    def fleet(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
+    def fleet(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
         harness.handlers.fleets["strict"] = {"undeclared": "ignore"}
         monkeypatch.setattr(harness.handlers, "scan", handler)
         monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
@@ -146,7 +146,7 @@ class TestFleet:
         ],
     )
     def test_stack_that_the_fleet_did_not_select_is_refused(
-        self, harness: Any, change: dict[str, str]
+        self, harness: ScannerHarness, change: dict[str, str]
     ) -> None:
         before = harness.stored()
         with pytest.raises(StackNotWatched):

@@ -21,6 +21,7 @@ from driftwarden.remediation.permissions.actions import (
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 from runtime.scan_event import ScanEvent
 from scan_stack.session import create_resource_clients, create_state_clients
+from tests.support.handlers.scanner import ScannerHarness
 
 ROLE = "arn:aws:iam::444455556666:role/driftwarden-reader"
 EVENT = ScanEvent.model_validate({"stack": "Shop", "region": "us-east-1", "roleArn": ROLE})
@@ -28,7 +29,7 @@ AssumeRoleCalls = list[dict[str, Any]]
 
 
 @pytest.fixture
-def assume_role_calls(harness: Any, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
+def assume_role_calls(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> AssumeRoleCalls:
     """Record the parameters of sts:AssumeRole calls."""
     assert harness
     return _record_assume_role(monkeypatch, lambda _: "")
@@ -121,7 +122,7 @@ def test_same_account_and_region_reuses_default_clients(assume_role_calls: Assum
 
 
 def test_oversized_policy_falls_back_to_unscoped_session(
-    harness: Any, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert harness
     requested = _record_assume_role(
@@ -132,7 +133,7 @@ def test_oversized_policy_falls_back_to_unscoped_session(
     assert ["Policy" in request for request in requested] == [True, False]
 
 
-def test_assume_role_error_names_role(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_assume_role_error_names_role(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     assert harness
     _record_assume_role(monkeypatch, lambda _: "AccessDenied")
     with pytest.raises(ConfigurationError, match=r"role/driftwarden-reader could not be assumed"):

@@ -14,6 +14,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError, EndpointConnectionError
 
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, drift, get_changes, run, shop
 
 __all__ = ["shop"]
@@ -65,14 +66,14 @@ def declare(shop: ShopStack, **code: str) -> None:
     shop.write_state()
 
 
-def release(harness: Any, shop: ShopStack, text: str) -> None:
+def release(harness: ScannerHarness, shop: ShopStack, text: str) -> None:
     harness.s3.create_bucket(Bucket="assets")
     harness.s3.put_object(Bucket="assets", Key=text, Body=pack(text))
     declare(shop, S3Bucket="assets", S3Key=text)
 
 
 def test_code_replaced_after_a_release_is_reported_with_one_download(
-    harness: Any, shop: ShopStack, live: Any
+    harness: ScannerHarness, shop: ShopStack, live: Any
 ) -> None:
     release(harness, shop, "a")
     assert get_changes(shop.scan()) == {}
@@ -85,7 +86,7 @@ def test_code_replaced_after_a_release_is_reported_with_one_download(
 
 @pytest.mark.parametrize("cause", ["NoSuchKey", "overwritten", "larger"])
 def test_unavailable_asset_falls_back_to_the_snapshot_and_says_so(
-    harness: Any, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch, cause: str
+    harness: ScannerHarness, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch, cause: str
 ) -> None:
     release(harness, shop, "b")
     live.modified = "2020-01-01T00:00:00.000+0000"
@@ -131,7 +132,9 @@ def test_failed_download_does_not_reveal_the_link(shop: ShopStack, live: Any) ->
     assert "tasks.example" not in report
 
 
-def test_failed_download_is_incomplete_and_ends_no_finding(harness: Any, shop: ShopStack, live: Any) -> None:
+def test_failed_download_is_incomplete_and_ends_no_finding(
+    harness: ScannerHarness, shop: ShopStack, live: Any
+) -> None:
     declare(shop, ZipFile="b")
     assert [*get_changes(shop.scan())] == REPLACED
     harness.alerts()
@@ -163,7 +166,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
 
 @pytest.mark.usefixtures("config_file_installation")
 def test_denied_asset_is_a_quiet_gap_while_the_snapshot_watches_the_code(
-    harness: Any, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fail_download(monkeypatch)
     live.modified = "2020-01-01T00:00:00.000+0000"
@@ -189,7 +192,7 @@ def test_denied_asset_is_a_quiet_gap_while_the_snapshot_watches_the_code(
 
 @pytest.mark.usefixtures("live")
 def test_denied_asset_of_a_function_that_changed_before_its_snapshot_alerts_until_acknowledged(
-    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     release(harness, shop, "a")
     fail_download(monkeypatch)
@@ -204,7 +207,7 @@ def test_denied_asset_of_a_function_that_changed_before_its_snapshot_alerts_unti
 
 @pytest.mark.usefixtures("live")
 def test_expired_asset_does_not_alert_although_s3_denies_the_read(
-    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def deny(*_: Any) -> None:
         message = "User: scanner is not authorized to perform: s3:ListBucket on resource: assets"
@@ -216,13 +219,15 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
     assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)
 
 
-def test_verified_code_is_not_called_unchecked(harness: Any, shop: ShopStack, live: Any) -> None:
+def test_verified_code_is_not_called_unchecked(harness: ScannerHarness, shop: ShopStack, live: Any) -> None:
     release(harness, shop, "a")
     lines = run("explain", "Shop", "Worker", "--verbose").out.splitlines()
     verdicts = [line.strip().partition(".")[0] for line in lines if line.strip().startswith("Code")]
     assert verdicts == ["Code: explained", "CodeSha256: explained"]
 
 
-def test_result_is_logged_after_the_code_is_compared(harness: Any, shop: ShopStack, live: Any) -> None:
+def test_result_is_logged_after_the_code_is_compared(
+    harness: ScannerHarness, shop: ShopStack, live: Any
+) -> None:
     release(harness, shop, "b")
     assert "Shop/Worker (AWS::Lambda::Function): 1 differences" in drift("--strict", "--verbose").out

@@ -8,6 +8,7 @@ from typing import Any
 import boto3
 import pytest
 
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, deploy, drift, get_changes, shop
 
 __all__ = ["shop"]
@@ -71,7 +72,7 @@ def bus(shop: ShopStack) -> ShopStack:
     return shop
 
 
-def declare_statements(harness: Any, *names: str) -> None:
+def declare_statements(harness: ScannerHarness, *names: str) -> None:
     rows = {
         name: {
             "resourceType": "AWS::Events::EventBusPolicy",
@@ -84,13 +85,15 @@ def declare_statements(harness: Any, *names: str) -> None:
     harness.s3.put_object(Bucket="state", Key="cdkd/Other/us-east-1/state.json", Body=json.dumps(state))
 
 
-def scan_states(harness: Any, stack: ShopStack) -> dict[str, str]:
+def scan_states(harness: ScannerHarness, stack: ShopStack) -> dict[str, str]:
     stack.scan()
     history = harness.report("findings/123456789012/us-east-1/Shop.json")
     return {finding["path"]: finding["state"] for finding in history["findings"]}
 
 
-def test_policy_that_another_stack_left_behind_survives_a_deploy(harness: Any, bus: ShopStack) -> None:
+def test_policy_that_another_stack_left_behind_survives_a_deploy(
+    harness: ScannerHarness, bus: ShopStack
+) -> None:
     declare_statements(harness, "open")
     assert scan_states(harness, bus) == {}
     declare_statements(harness)
@@ -99,7 +102,7 @@ def test_policy_that_another_stack_left_behind_survives_a_deploy(harness: Any, b
     assert scan_states(harness, bus) == {"Policy": "persisting"}
 
 
-def test_statement_that_moves_to_another_path_is_not_closed(harness: Any, bus: ShopStack) -> None:
+def test_statement_that_moves_to_another_path_is_not_closed(harness: ScannerHarness, bus: ShopStack) -> None:
     bus.scan()
     declare_statements(harness, "unrelated")
     assert scan_states(harness, bus) == {"Policy": "unknown", "PolicyStatements.open": "new"}

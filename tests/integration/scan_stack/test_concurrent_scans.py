@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from itertools import count
 from typing import Any
 
@@ -10,6 +11,7 @@ import pytest
 
 from driftwarden.core.model import StackId
 from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_snapshot_key
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.state.stepped_program import SteppedProgram, enable_stepping
 
 STACK = StackId("123456789012", "us-east-1", "Shop")
@@ -20,7 +22,7 @@ STATE = f"cdkd/{STACK.name}/{STACK.region}/state.json"
 class ShopStack:
     """A deployed stack with one queue."""
 
-    def __init__(self, harness: Any) -> None:
+    def __init__(self, harness: ScannerHarness) -> None:
         self.harness = harness
         self._number = 0
         self._queue = harness.sqs.create_queue(QueueName="orders")["QueueUrl"]
@@ -54,7 +56,7 @@ class ShopStack:
 
 
 @pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+def shop(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     return ShopStack(harness)
 
@@ -75,7 +77,7 @@ def has_orders_open(shop: ShopStack) -> bool:
 @pytest.mark.slow
 @pytest.mark.parametrize("has_lease", [True, False], ids=["with lease", "lease denied"])
 def test_change_during_concurrent_scans_is_alerted_and_stored(
-    shop: ShopStack, deny_writes: Any, has_lease: bool
+    shop: ShopStack, deny_writes: Callable[..., None], has_lease: bool
 ) -> None:
     if not has_lease:
         deny_writes(prefix="running/")

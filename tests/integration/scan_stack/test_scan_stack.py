@@ -16,6 +16,7 @@ from driftwarden.core.errors import ConfigurationError, DriftwardenError, Publis
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.notifications.delivery import deliver
 from tests.support.handlers.scan_results import CLEAN, DRIFTED, make_bucket
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.reports.builders import as_undeclared
 
 Factory = Callable[..., None]
@@ -29,7 +30,7 @@ UNREAD = make_bucket(
 
 class TestCompletedScan:
     def test_drift_is_reported_alerted_counted_and_returned(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED, make_bucket(Outcome.CLEAN, "Other"))
         response = harness.invoke(event)
@@ -46,7 +47,7 @@ class TestCompletedScan:
         assert response["report"] in json.loads(alert["Message"])["report"]["uri"]
 
     def test_metrics_have_account_region_and_stack_dimensions(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
         harness.invoke(event)
@@ -56,7 +57,11 @@ class TestCompletedScan:
         assert (record["account"], record["region"], record["stack"]) == ("123456789012", "us-east-1", "Shop")
 
     def test_cross_account_scan_uses_target_account_id(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         monkeypatch.setenv("ROLE_ARN", "arn:aws:iam::444455556666:role/reader")
         stub_scan(DRIFTED)
@@ -69,7 +74,7 @@ class TestCompletedScan:
     )
     def test_metrics_setting_reduces_dimensions(
         self,
-        harness: Any,
+        harness: ScannerHarness,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
@@ -83,7 +88,11 @@ class TestCompletedScan:
         assert emitted == ([dimensions] if dimensions else [])
 
     def test_metrics_omit_service_dimension(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         monkeypatch.setenv("POWERTOOLS_SERVICE_NAME", "must-not-become-a-dimension")
         stub_scan(DRIFTED, UNREAD, make_bucket(Outcome.DELETED, "Gone"))
@@ -104,7 +113,7 @@ class TestCompletedScan:
         assert record["ScanSeconds"][0] >= 0
 
     def test_clean_stack_sends_no_alert(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(CLEAN)
         response = harness.invoke(event)
@@ -112,14 +121,16 @@ class TestCompletedScan:
         assert harness.alerts() == []
         assert LATEST in harness.stored()
 
-    def test_an_incomplete_scan_alerts(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_an_incomplete_scan_alerts(
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
         stub_scan(UNREAD)
         assert harness.invoke(event)["exitStatus"] == 2
         (alert,) = harness.alerts()
         assert alert["MessageAttributes"]["kind"]["Value"] == "incomplete"
 
     def test_the_same_event_twice_is_harmless_and_alerts_once(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
         responses = [harness.invoke(event, request_id=item) for item in ("request-1", "request-2")]
@@ -131,7 +142,7 @@ class TestCompletedScan:
         ]
 
     def test_the_log_has_one_line_with_the_result(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
         response = harness.invoke(event)
@@ -139,7 +150,7 @@ class TestCompletedScan:
         assert (line["stack"], line["function_request_id"], line["result"]) == ("Shop", "request-1", response)
 
     def test_response_is_json_serializable(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(DRIFTED)
         response = harness.invoke(event)
@@ -148,7 +159,7 @@ class TestCompletedScan:
 
 class TestFailedScan:
     @pytest.fixture
-    def crashed(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> Any:
+    def crashed(self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory) -> Any:
         stub_scan(error=StateNotFound("There is no state for Shop. Deploy it first."))
         with pytest.raises(DriftwardenError, match="StateNotFound: There is no state for Shop"):
             harness.invoke(event)
@@ -172,7 +183,7 @@ class TestFailedScan:
         assert crashed.invoke(event, request_id="request-2")["exitStatus"] == 0
 
     def test_unexpected_exception_is_reported(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(error=ZeroDivisionError("division by zero"))
         with pytest.raises(DriftwardenError, match="ZeroDivisionError"):
@@ -194,7 +205,12 @@ class TestInvalidEvent:
         ],
     )
     def test_invalid_field_is_named_and_pages_nobody(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, change: dict[str, Any], word: str
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        change: dict[str, Any],
+        word: str,
     ) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match=f"not a scan request: {word}"):
@@ -202,14 +218,16 @@ class TestInvalidEvent:
         assert (harness.alerts(), harness.stored()) == ([], [])
 
     @pytest.mark.parametrize("event", [{}, [], None, "Shop", {"stack": ""}, {"stack": 7}])
-    def test_an_event_without_a_stack_is_refused(self, harness: Any, stub_scan: Factory, event: Any) -> None:
+    def test_an_event_without_a_stack_is_refused(
+        self, harness: ScannerHarness, stub_scan: Factory, event: Any
+    ) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError, match="not a scan request"):
             harness.invoke(event)
         assert harness.stored() == []
 
     def test_event_values_are_not_echoed(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         stub_scan(CLEAN)
         with pytest.raises(DriftwardenError) as caught:
@@ -228,7 +246,12 @@ class TestEnvironment:
         ],
     )
     def test_error_names_invalid_variable(
-        self, harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch, variable: str, value: str
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        monkeypatch: pytest.MonkeyPatch,
+        variable: str,
+        value: str,
     ) -> None:
         monkeypatch.setenv(variable, value)
         with pytest.raises(ConfigurationError, match=variable):
@@ -237,7 +260,7 @@ class TestEnvironment:
 
 class TestDelivery:
     def test_alert_includes_storage_error(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="reports/")
@@ -248,7 +271,7 @@ class TestDelivery:
         assert '"level":"ERROR"' in harness.log()
 
     def test_publish_failure_stores_report_and_raises(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(publishing=True)
@@ -257,7 +280,7 @@ class TestDelivery:
         assert harness.report(LATEST)["summary"]["drifted"] == 1
 
     def test_storage_and_publish_failures_are_both_raised(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="", publishing=True)
@@ -265,7 +288,7 @@ class TestDelivery:
             harness.invoke(event)
 
     def test_scan_error_includes_delivery_errors(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(error=KeyError("x"))
         deny_writes(prefix="", publishing=True)
@@ -275,7 +298,11 @@ class TestDelivery:
 
 class TestOverlap:
     def test_concurrent_scan_is_skipped(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         inner: list[Any] = []
         stub_scan(CLEAN)
@@ -295,13 +322,15 @@ class TestOverlap:
         assert "skipped" in harness.log()
         assert len([key for key in harness.stored() if key.startswith("reports/")]) == 1
 
-    def test_lease_is_released(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_lease_is_released(
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
         stub_scan(CLEAN)
         harness.invoke(event)
         assert not [key for key in harness.stored() if key.startswith("running/")]
 
     def test_lease_failure_does_not_stop_scan(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED)
         deny_writes(prefix="running/")
@@ -310,7 +339,7 @@ class TestOverlap:
 
 
 def test_alerts_before_lambda_timeout(
-    harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stub_scan(CLEAN)
     published = threading.Event()
@@ -336,7 +365,7 @@ class TestSecrets:
 
     CANARY = "correct-horse/battery+staple"
 
-    def _collect_outputs(self, harness: Any, response: Any) -> str:
+    def _collect_outputs(self, harness: ScannerHarness, response: Any) -> str:
         stored = "".join(
             harness.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode() + key
             for key in harness.stored()
@@ -347,7 +376,7 @@ class TestSecrets:
         )
 
     def test_redacted_in_changes_reasons_and_warnings(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
     ) -> None:
         change = Difference(
             path=("Variables", self.CANARY), expected=f"x{self.CANARY}", live={self.CANARY: [self.CANARY]}
@@ -368,7 +397,7 @@ class TestSecrets:
 
     @pytest.mark.parametrize("kind", [StateNotFound, KeyError, UnicodeError])
     def test_redacted_in_exception_and_cause(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, kind: type[Exception]
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, kind: type[Exception]
     ) -> None:
         error = kind(f"could not log in with {self.CANARY}")
         error.__cause__ = ValueError(f"server said: {self.CANARY}\n\x1b[31mforged line")
@@ -385,7 +414,7 @@ class TestSecrets:
         assert "\x1b" not in outputs
 
     def test_redacted_in_service_errors(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory, deny_writes: Factory
     ) -> None:
         stub_scan(DRIFTED, secrets=(self.CANARY,))
         deny_writes(prefix="reports/", message=f"no {self.CANARY}")
@@ -398,7 +427,7 @@ class TestSecrets:
     )
     def test_redacted_in_library_logs(
         self,
-        harness: Any,
+        harness: ScannerHarness,
         event: dict[str, Any],
         stub_scan: Factory,
         monkeypatch: pytest.MonkeyPatch,
@@ -419,7 +448,11 @@ class TestSecrets:
         assert "\x1b" not in outputs
 
     def test_function_credentials_are_redacted(
-        self, harness: Any, event: dict[str, Any], stub_scan: Factory, monkeypatch: pytest.MonkeyPatch
+        self,
+        harness: ScannerHarness,
+        event: dict[str, Any],
+        stub_scan: Factory,
+        monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         credential = "FwoGZXIvYXdzEXAMPLEsessionTOKEN0123456789"
         monkeypatch.setenv("AWS_SESSION_TOKEN", credential)
@@ -428,7 +461,9 @@ class TestSecrets:
             harness.invoke(event)
         assert credential not in self._collect_outputs(harness, str(caught.value))
 
-    def test_cleared_after_invocation(self, harness: Any, event: dict[str, Any], stub_scan: Factory) -> None:
+    def test_cleared_after_invocation(
+        self, harness: ScannerHarness, event: dict[str, Any], stub_scan: Factory
+    ) -> None:
         from runtime.function import redactor
 
         stub_scan(CLEAN, secrets=(self.CANARY,))

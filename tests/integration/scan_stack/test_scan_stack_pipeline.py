@@ -10,13 +10,14 @@ import boto3
 import pytest
 
 from driftwarden.core.errors import DriftwardenError
+from tests.support.handlers.scanner import ScannerHarness
 
 SECRET = "correct-horse/battery+staple"
 ACCOUNT = "123456789012"
 
 
 @pytest.fixture
-def record_queue(harness: Any) -> Any:
+def record_queue(harness: ScannerHarness) -> Any:
     """Create a queue, and return a function that writes its state and returns its URL."""
     queue = harness.sqs.create_queue(QueueName="orders", Attributes={"VisibilityTimeout": "30"})["QueueUrl"]
     harness.s3.create_bucket(Bucket="state")
@@ -39,7 +40,7 @@ def record_queue(harness: Any) -> Any:
 
 
 def test_drift_produces_alert(
-    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     queue = record_queue()
@@ -77,7 +78,7 @@ def test_drift_produces_alert(
 
 
 def test_a_deleted_resource_is_drift(
-    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     harness.sqs.delete_queue(QueueUrl=record_queue())
@@ -86,7 +87,7 @@ def test_a_deleted_resource_is_drift(
 
 
 def test_missing_state_fails_with_alert(
-    harness: Any, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, event: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     harness.s3.create_bucket(Bucket="state")
     monkeypatch.setenv("STATE_BUCKET", "state")
@@ -97,7 +98,7 @@ def test_missing_state_fails_with_alert(
 
 
 def test_resolved_secret_does_not_leak(
-    harness: Any, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, event: dict[str, Any], record_queue: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("STATE_BUCKET", "state")
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": SECRET}))

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import json
-from typing import Any
 
 import boto3
 import pytest
 
 from driftwarden.scan.read.quotas import RateLimiter
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}
 
 
 @pytest.fixture(autouse=True)
-def drifted_stack(harness: Any) -> None:
+def drifted_stack(harness: ScannerHarness) -> None:
     queue = harness.sqs.create_queue(QueueName="orders", Attributes={"DelaySeconds": "9"})["QueueUrl"]
     topic = boto3.client("sns").create_topic(Name="orders", Attributes={"DisplayName": "edited"})["TopicArn"]
     resources = {
@@ -31,7 +30,7 @@ def exhaust_sns_quota(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RateLimiter, "reserve", lambda _, service, *__: 901 if service == "sns" else 0)
 
 
-def test_slow_scan_sends_partial_report(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_slow_scan_sends_partial_report(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     exhaust_sns_quota(monkeypatch)
     response = harness.invoke(EVENT)
     assert (response["summary"]["drifted"], response["summary"]["notCompared"]) == (1, 1)
@@ -40,7 +39,9 @@ def test_slow_scan_sends_partial_report(harness: Any, monkeypatch: pytest.Monkey
     assert "the scan reached its time limit" in alert["Message"]
 
 
-def test_finding_of_unread_resource_stays_open(harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_finding_of_unread_resource_stays_open(
+    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     harness.invoke(EVENT)
     harness.alerts()
     exhaust_sns_quota(monkeypatch)

@@ -5,24 +5,26 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from tests.support.gate.harness import GateHarness
 
-def get_tags(gate: Any, name: str) -> dict[str, str]:
+
+def get_tags(gate: GateHarness, name: str) -> dict[str, str]:
     return dict(gate.harness.sqs.list_queue_tags(QueueUrl=gate.queues[name]).get("Tags", {}))
 
 
-def edit_and_scan(gate: Any, seconds: int, *names: str) -> None:
+def edit_and_scan(gate: GateHarness, seconds: int, *names: str) -> None:
     """Set the timeout of queues, and let a scanner see it. The declared timeout is 30."""
     gate.drift(*names, seconds=seconds)
     gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
 
 
-def open_request(gate: Any, **request: Any) -> dict[str, Any]:
+def open_request(gate: GateHarness, **request: Any) -> dict[str, Any]:
     plan: dict[str, Any] = gate.plan(**request)
     gate.request_approval(plan)
     return plan
 
 
-def approve_and_execute(gate: Any, **request: Any) -> dict[str, Any]:
+def approve_and_execute(gate: GateHarness, **request: Any) -> dict[str, Any]:
     """Run an approval to completion. Return the run status and each resource's status."""
     plan = open_request(gate, **request)
     gate.decide(plan)
@@ -34,13 +36,13 @@ def approve_and_execute(gate: Any, **request: Any) -> dict[str, Any]:
     return {"ending": outcome["ending"], **result}
 
 
-def capture(gate: Any, **observed: Any) -> None:
+def capture(gate: GateHarness, **observed: Any) -> None:
     location = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
     state = json.load(gate.harness.s3.get_object(**location)["Body"])
     state["resources"]["Orders"]["observedProperties"] = observed
     gate.harness.s3.put_object(**location, Body=json.dumps(state))
 
 
-def get_last_email(gate: Any) -> tuple[str, str]:
+def get_last_email(gate: GateHarness) -> tuple[str, str]:
     *_, request = (arguments for operation, arguments in gate.calls.recorded if operation == "Publish")
     return request["Subject"], json.loads(request["Message"])["email"]

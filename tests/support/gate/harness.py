@@ -31,6 +31,7 @@ from tests.support.gate.step_functions import (
     FakeStepFunctions,
     make_cloudtrail_event,
 )
+from tests.support.handlers.scanner import ScannerHarness
 
 LOCK = "cdkd/Shop/us-east-1/lock.json"
 WRITES = frozenset({"SetQueueAttributes", "TagQueue", "UntagQueue"})
@@ -100,7 +101,7 @@ class ApiCallRecorder:
 class GateHarness:
     """Invokes the handlers in place of the state machines."""
 
-    def __init__(self, harness: Any, calls: ApiCallRecorder) -> None:
+    def __init__(self, harness: ScannerHarness, calls: ApiCallRecorder) -> None:
         self.harness = harness
         self.calls = calls
         self.milliseconds: list[int] = []
@@ -352,7 +353,7 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[ApiCallRecorder]:
 
 
 @pytest.fixture
-def gate(harness: Any, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
+def gate(harness: ScannerHarness, calls: ApiCallRecorder, monkeypatch: pytest.MonkeyPatch) -> GateHarness:
     variables = {
         "APPROVALS_TOPIC_ARN": harness.topic,
         "APPROVAL_SECONDS": "3600",

@@ -14,6 +14,7 @@ from driftwarden.core.model import ResourceState, StackRef, StackState, StateOri
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
 from process_change_events.handler import handler
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.paths import ROOT
 
 EVENTS = ROOT / "events"
@@ -26,7 +27,7 @@ SECRET = "correct-horse/battery+staple"
 class ChangeEventHarness:
     """Sets up watched stacks, invokes the handler and records the scans that it starts."""
 
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def __init__(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         self.harness = harness
         self.started: list[tuple[str, dict[str, Any]]] = []
         self.invoke_error_code = ""

@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 ACCOUNTS = ("444455556666", "777788889999")
 OWN_READER_ARN = "arn:aws:iam::123456789012:role/driftwarden-own"
@@ -29,7 +29,7 @@ def list_messages(alert: dict[str, Any]) -> list[str]:
 class FleetHarness:
     """Runs a fleet over mocked accounts that each have a state bucket."""
 
-    def __init__(self, harness: Any) -> None:
+    def __init__(self, harness: ScannerHarness) -> None:
         self.harness = harness
         self._runs = 0
         self.event_overrides: dict[str, Any] = {}
@@ -140,7 +140,7 @@ class FleetHarness:
 
 
 @pytest.fixture
-def fleet(harness: Any, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
+def fleet(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> FleetHarness:
     monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
     monkeypatch.setenv("METRICS", "none")
     return FleetHarness(harness)

@@ -9,7 +9,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from tests.support.handlers.scanner import build_state_key
+from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 ACCOUNT = "444455556666"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/driftwarden-reader"
@@ -20,7 +20,7 @@ SECRET = "correct-horse/battery+staple"
 class MemberAccount:
     """A member account with three empty stacks and a role that can be made to fail."""
 
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def __init__(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         self.harness = harness
         self.role_denied = True
         harness.s3.create_bucket(Bucket="state")
@@ -45,6 +45,6 @@ class MemberAccount:
 
 
 @pytest.fixture
-def account(harness: Any, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
+def account(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> MemberAccount:
     monkeypatch.setenv("AWS_SESSION_TOKEN", SECRET)
     return MemberAccount(harness, monkeypatch)

@@ -11,6 +11,7 @@ from botocore.exceptions import ClientError
 
 from coordinate_fleet import listings
 from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness
+from tests.support.handlers.scanner import ScannerHarness
 
 ORGANIZATION, SHOPS, NESTED, OTHER = (
     "o-a1b2c3d4e5",
@@ -94,7 +95,7 @@ class Organization:
 
 
 @pytest.fixture
-def organization(harness: Any, monkeypatch: pytest.MonkeyPatch) -> Organization:
+def organization(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> Organization:
     """Two accounts with one stack each. The second is in a nested unit."""
     monkeypatch.setenv("OWN_READER_ARN", OWN_READER_ARN)
     monkeypatch.setattr(listings, "_ACCOUNTS_PER_SHARD", 1)

@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from tests.support.handlers.scanner import ScannerHarness
+
 STATE_PREFIX = "cdkd/Shop/us-east-1"
 LATER = datetime(2100, 1, 1, tzinfo=UTC)
 SECRET = "correct-horse/battery+staple"
@@ -17,7 +19,7 @@ SECRET = "correct-horse/battery+staple"
 class PartialScanStack:
     """A deployed stack with two queues, plus the change event queue."""
 
-    def __init__(self, harness: Any) -> None:
+    def __init__(self, harness: ScannerHarness) -> None:
         self.harness = harness
         harness.s3.create_bucket(Bucket="state")
         self.changes = harness.sqs.create_queue(QueueName="changes")["QueueUrl"]
@@ -73,7 +75,7 @@ def make_write(name: str, at: datetime = LATER, *, deployer: bool = False) -> di
 
 
 @pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> PartialScanStack:
+def shop(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> PartialScanStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     monkeypatch.setenv("CHANGES_QUEUE", "changes")
     return PartialScanStack(harness)

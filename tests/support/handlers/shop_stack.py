@@ -14,6 +14,7 @@ from botocore.exceptions import ClientError
 from driftwarden.state.lock import LockStatus
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.clients import get_client
+from tests.support.handlers.scanner import ScannerHarness
 
 SNAPSHOT_KEY = "snapshots/123456789012/us-east-1/Shop.json"
 STATE_KEY = "cdkd/Shop/us-east-1/state.json"
@@ -39,7 +40,7 @@ def zip_code(text: str) -> bytes:
 class ShopStack:
     """A stack with a function and a queue whose template declares few properties."""
 
-    def __init__(self, harness: Any) -> None:
+    def __init__(self, harness: ScannerHarness) -> None:
         self._harness = harness
         harness.s3.create_bucket(Bucket="state")
         self.functions: Any = get_client("lambda")
@@ -97,7 +98,7 @@ class ShopStack:
 
 
 @pytest.fixture
-def shop(harness: Any, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
+def shop(harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> ShopStack:
     monkeypatch.setenv("STATE_BUCKET", "state")
     call = BaseClient._make_api_call
 

@@ -35,7 +35,7 @@ def build_tags(values: dict[str, int]) -> list[dict[str, str]]:
     return [{"Key": name, "Value": f"t{values[name]}"} for name in TAGS if values[name]]
 
 
-def _error(code: str, operation: str = "Call") -> ClientError:
+def build_client_error(code: str, operation: str = "Call") -> ClientError:
     return ClientError({"Error": {"Code": code, "Message": code}}, operation)
 
 
@@ -47,9 +47,9 @@ def _check_conditions(request: dict[str, Any], body: bytes | None) -> None:
     if body is None:
         return
     if request.get("IfNoneMatch") == _etag(body):
-        raise _error("304")
+        raise build_client_error("304")
     if request.get("IfNoneMatch") == "*" or request.get("IfMatch") not in (None, _etag(body)):
-        raise _error("PreconditionFailed")
+        raise build_client_error("PreconditionFailed")
 
 
 class MemoryAws:
@@ -127,7 +127,7 @@ class MemoryAws:
 
     def _check_fault(self, operation: str, request: dict[str, Any]) -> None:
         if self.fault and f"{operation} {request.get('Key', '')}".startswith(self.fault):
-            raise _error("InternalError")
+            raise build_client_error("InternalError")
 
     def _call_s3(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if operation == "ListObjectVersions":
@@ -147,28 +147,28 @@ class MemoryAws:
         key = request["Key"]
         self.reads += [key] if operation == "GetObject" else []
         if key in self.denied:
-            raise _error("AccessDenied", operation)
+            raise build_client_error("AccessDenied", operation)
         body = self.objects.get(key)
         _check_conditions(request, body)
         if operation == "PutObject" and (body is not None or "IfMatch" not in request):
             body = self.objects[key] = request["Body"]
         if body is None:
-            raise _error("NoSuchKey")
+            raise build_client_error("NoSuchKey")
         if operation == "DeleteObject":
             del self.objects[key]
         return {"Body": io.BytesIO(body), "ETag": _etag(body)}
 
     def _read(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         if operation in ("GetPolicy", "GetFunctionEventInvokeConfig"):
-            raise _error("ResourceNotFoundException")
+            raise build_client_error("ResourceNotFoundException")
         if request.get("QueueUrl") in self.deleted_queues:
-            raise _error("QueueDoesNotExist")
+            raise build_client_error("QueueDoesNotExist")
         if operation in ("GenerateDataKey", "Decrypt"):
             key = request.get("CiphertextBlob") or os.urandom(32)
             return {"CiphertextBlob": key, "Plaintext": key[::-1]}
         if operation == "GetRolePolicy":
             if not self.live[request["PolicyName"]]:
-                raise _error("NoSuchEntity")
+                raise build_client_error("NoSuchEntity")
             return {**request, "PolicyDocument": build_policy(self.live[request["PolicyName"]])}
         rules = [
             {

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.memory.memory_aws import ACCOUNT, _error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert, MemoryFleet
 from tests.support.memory.tool_estate import ARCHIVE, MemoryAccount, build_log_group, build_queue
 
@@ -78,7 +78,7 @@ def get_body(alert: Alert) -> dict[str, Any]:
 def reject_topic(fleet: Shops, topic: str) -> Iterator[None]:
     def check(operation: str, request: dict[str, Any]) -> None:
         if operation == "Publish" and request["TopicArn"].endswith(topic):
-            raise _error("InternalError")
+            raise build_client_error("InternalError")
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(fleet.account, "_check_fault", check)

@@ -13,7 +13,7 @@ import pytest
 from driftwarden.aws.clients import get_default_clients
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack
 from tests.support.handlers.deployed import DeployedHandlers
-from tests.support.memory.memory_aws import ACCOUNT, MemoryAws, _error
+from tests.support.memory.memory_aws import ACCOUNT, MemoryAws, build_client_error
 
 REGION = "us-east-1"
 ARCHIVE = f"arn:aws:logs:{REGION}:444455556666:destination:archive"
@@ -213,7 +213,7 @@ class MemoryAccount(MemoryAws):
                 return {"ResourceDescription": {"Properties": json.dumps(model)}}
             case "GetQueueAttributes" | "ListQueueTags":
                 if request["QueueUrl"] not in self.resources:
-                    raise _error("QueueDoesNotExist")
+                    raise build_client_error("QueueDoesNotExist")
                 live = self.resources[request["QueueUrl"]]
                 return {"Attributes": {k: str(v) for k, v in live.items()}, "Tags": live.get("tags", {})}
             case "DescribeLogGroups":

@@ -60,7 +60,7 @@ class S3FaultInjector:
 
         self._hook(operation, fail)
 
-    def lose_response(self, operation: str, error: Exception) -> None:
+    def lose_response(self, operation: str, error: BaseException) -> None:
         """Let the next call take effect, then lose its response."""
         pending = [error]
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.gate.documents import PlanDocument, RunOutcome, RunStatus
+from driftwarden.gate.documents import Decision, PlanDocument, RunOutcome, RunStatus
 from driftwarden.gate.messages.notification import (
     NotificationLinks,
     build_approval_notification,
@@ -25,7 +25,7 @@ SNS_LIMIT = 262_144
 
 
 @pytest.fixture
-def outcome(plan: PlanDocument, decision: Any, verification: Make) -> Callable[..., RunOutcome]:
+def outcome(plan: PlanDocument, decision: Decision, verification: Make) -> Callable[..., RunOutcome]:
     def make(ending: RunStatus, results: Any = (), **overrides: Any) -> RunOutcome:
         defaults = {
             "schema_version": 1,

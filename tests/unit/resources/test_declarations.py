@@ -25,12 +25,13 @@ from tests.support.resources.declarations import (
     load_schema_properties,
     resolves,
 )
+from tests.support.resources.guide_example import parametrize_types
 
 DECLARED = registry.list_types()
 TYPES = tuple(spec for spec in DECLARED if spec.has_reader)
 
-each_declared = pytest.mark.parametrize("spec", DECLARED, ids=lambda spec: spec.name)
-each_type = pytest.mark.parametrize("spec", TYPES, ids=lambda spec: spec.name)
+each_declared = parametrize_types(DECLARED)
+each_type = parametrize_types(TYPES)
 
 NON_SCHEMA_PROPERTIES: Mapping[tuple[str, str], str] = {
     (

@@ -7,7 +7,6 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-import pytest
 from botocore.model import ListShape, MapShape, Shape, StructureShape
 
 from driftwarden.core.model import ABSENT
@@ -15,16 +14,15 @@ from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
 from scripts.generate.service_models import get_operation_model, load_service_model
+from tests.support.resources.guide_example import parametrize_types
 
 MAX_UNDOCUMENTED_FACTS: Final = 26
 """Limit on facts without a known source. Lower it when you find one."""
 
 _REFERENCE: Final = re.compile(r"\b([A-Z]\w+) reference\b")
 
-each_type = pytest.mark.parametrize("spec", list_types(), ids=lambda spec: spec.name)
-each_type_of_a_service = pytest.mark.parametrize(
-    "spec", [spec for spec in list_types() if spec.service], ids=lambda spec: spec.name
-)
+each_type = parametrize_types(list_types())
+each_type_of_a_service = parametrize_types([spec for spec in list_types() if spec.service])
 
 
 def iter_facts(spec: ResourceType, path: str, prop: Prop) -> Iterator[str]:

@@ -2,22 +2,12 @@
 
 from __future__ import annotations
 
-import inspect
-import sys
-from collections.abc import Callable, Iterator
-from types import ModuleType
 from typing import Any, Final
 
-import pytest
-
 from driftwarden.compare import ComparisonContext, compare
-from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.model import ResourceState
-from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
-from tests.support.docs.guides import read_blocks
 from tests.support.reverts.requests import capture_writes, make_resource_state
-from tests.unit.resources import test_coverage, test_declarations, test_evidence, test_writes
 
 ARN: Final = "arn:aws:ivs:eu-west-1:111122223333:channel/AbCdEfGh1234"
 CHANNEL_RESPONSE: Final[dict[str, Any]] = {
@@ -30,37 +20,6 @@ CHANNEL_RESPONSE: Final[dict[str, Any]] = {
     "tags": {"team": "press"},
 }
 TEMPLATE: Final = {"Name": "news", "Authorized": True, "Tags": [{"Key": "team", "Value": "press"}]}
-
-Lint = Callable[[ResourceType], None]
-LINTS: Final[tuple[Lint, ...]] = tuple(
-    check
-    for module in (test_declarations, test_coverage, test_writes, test_evidence)
-    for name, check in vars(module).items()
-    if name.startswith("test_") and list(inspect.signature(check).parameters) == ["spec"]
-)
-
-
-@pytest.fixture
-def channel(monkeypatch: pytest.MonkeyPatch) -> Iterator[ResourceType]:
-    """Load the guide's example as a service module and yield its type."""
-    (code,) = read_blocks("docs/contributing/extending.md", "Add a resource type", "python")
-    module = ModuleType("driftwarden.resources.services.ivs")
-    monkeypatch.setitem(sys.modules, module.__name__, module)
-    monkeypatch.setattr(registry, "list_service_modules", lambda: frozenset({"ivs"}))
-    exec(compile(code, "extending.md", "exec"), vars(module))  # noqa: S102
-    _clear_caches()
-    yield module.CHANNEL
-    _clear_caches()
-
-
-def _clear_caches() -> None:
-    registry._load_types.cache_clear()
-    get_type_rules.cache_clear()
-
-
-@pytest.mark.parametrize("lint", LINTS, ids=lambda lint: lint.__name__)
-def test_example_passes_declaration_checks(lint: Lint, channel: ResourceType) -> None:
-    lint(channel)
 
 
 def test_unmodified_example_resource_is_clean(channel: ResourceType) -> None:

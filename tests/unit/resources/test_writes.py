@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-import pytest
 from botocore.model import Shape, StructureShape
 
 from driftwarden.compare.rules import get_type_rules
@@ -30,10 +29,11 @@ from tests.support.resources.declarations import (
     load_schema_properties,
     resolves,
 )
+from tests.support.resources.guide_example import parametrize_types
 
 WRITABLE = tuple(spec for spec in registry.list_types() if spec.has_reader and spec.writes)
 
-each_writable = pytest.mark.parametrize("spec", WRITABLE, ids=lambda spec: spec.name)
+each_writable = parametrize_types(WRITABLE)
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 _PER_PROPERTY_PLACEHOLDERS = {"member", "value"}

@@ -12,6 +12,7 @@ from driftwarden.core.errors import StateBucketError
 from driftwarden.core.model import StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
+from tests.support.state.bucket import Put, S3FaultInjector
 
 ACCOUNT = "123456789012"
 BUCKET = f"cdkd-state-{ACCOUNT}"
@@ -74,12 +75,14 @@ def test_a_bucket_in_another_region_is_used_through_that_region(clients: Clients
 
 
 @pytest.mark.parametrize("status", [301, 400, 403])
-def test_region_is_read_from_error_response(clients: Clients, s3: Any, faults: Any, status: int) -> None:
+def test_region_is_read_from_error_response(
+    clients: Clients, s3: Any, faults: S3FaultInjector, status: int
+) -> None:
     faults.return_error("HeadBucket", status, "", headers={"x-amz-bucket-region": "eu-west-3"})
     assert StateStore(clients, bucket="locked-down").bucket.region == "eu-west-3"
 
 
-def test_bucket_of_other_account_is_rejected(store: StateStore, faults: Any) -> None:
+def test_bucket_of_other_account_is_rejected(store: StateStore, faults: S3FaultInjector) -> None:
     faults.return_error("HeadBucket", 403, "")
     faults.return_error("ListObjectsV2", 403, "AccessDenied", message="Access Denied")
     with pytest.raises(StateBucketError) as caught:
@@ -88,20 +91,22 @@ def test_bucket_of_other_account_is_rejected(store: StateStore, faults: Any) -> 
     assert "s3:ListBucket" in str(caught.value)
 
 
-def test_denied_default_name_does_not_fall_back(clients: Clients, s3: Any, faults: Any) -> None:
+def test_denied_default_name_does_not_fall_back(clients: Clients, s3: Any, faults: S3FaultInjector) -> None:
     s3.create_bucket(Bucket=f"{BUCKET}-us-east-1")
     faults.return_error("HeadBucket", 403, "")
     assert StateStore(clients).bucket.name == BUCKET
 
 
-def test_load_works_without_head_bucket_permission(store: StateStore, faults: Any, put: Any) -> None:
+def test_load_works_without_head_bucket_permission(
+    store: StateStore, faults: S3FaultInjector, put: Put
+) -> None:
     put("Shop/us-east-1/state.json")
     faults.return_error("HeadBucket", 403, "")
     assert store.load(StackRef("Shop", "us-east-1")).version == 8
 
 
 def test_every_call_sets_expected_bucket_owner(
-    store: StateStore, put: Any, calls: list[tuple[str, dict[str, Any]]]
+    store: StateStore, put: Put, calls: list[tuple[str, dict[str, Any]]]
 ) -> None:
     put("Shop/us-east-1/state.json", region="us-east-1")
     put("Old/state.json", region="us-east-1")

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, NoCredentialsError
 
@@ -11,6 +9,7 @@ from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.model import StackRef
 from driftwarden.state import StateStore
+from tests.support.state.bucket import S3FaultInjector
 
 REF = StackRef("Shop", "us-east-1")
 
@@ -21,7 +20,9 @@ def get_load_error(store: StateStore) -> StateError:
     return caught.value
 
 
-def test_denied_names_the_object_the_operation_and_the_permission(store: StateStore, faults: Any) -> None:
+def test_denied_names_the_object_the_operation_and_the_permission(
+    store: StateStore, faults: S3FaultInjector
+) -> None:
     faults.return_error("GetObject", 403, "AccessDenied", message="User is not authorized: kms:Decrypt")
     error = get_load_error(store)
     assert isinstance(error, StateBucketError)
@@ -34,14 +35,14 @@ def test_denied_names_the_object_the_operation_and_the_permission(store: StateSt
     assert "not owned by" not in str(error)
 
 
-def test_denied_listing_names_the_list_permission(store: StateStore, faults: Any) -> None:
+def test_denied_listing_names_the_list_permission(store: StateStore, faults: S3FaultInjector) -> None:
     faults.return_error("ListObjectsV2", 403, "AccessDenied")
     with pytest.raises(StateBucketError, match="Allow the caller s3:ListBucket"):
         store.list_stacks()
 
 
 @pytest.mark.parametrize("code", ["SlowDown", "ServiceUnavailable", "Throttling"])
-def test_throttling_is_not_a_permission_error(store: StateStore, faults: Any, code: str) -> None:
+def test_throttling_is_not_a_permission_error(store: StateStore, faults: S3FaultInjector, code: str) -> None:
     faults.return_error("GetObject", 503, code)
     error = get_load_error(store)
     assert not isinstance(error, StateBucketError)
@@ -49,20 +50,22 @@ def test_throttling_is_not_a_permission_error(store: StateStore, faults: Any, co
     assert f"throttled ({code})" in str(error)
 
 
-def test_redirect_reports_wrong_region(store: StateStore, faults: Any) -> None:
+def test_redirect_reports_wrong_region(store: StateStore, faults: S3FaultInjector) -> None:
     faults.return_error("GetObject", 301, "PermanentRedirect")
     assert "another region (PermanentRedirect)" in str(get_load_error(store))
 
 
 @pytest.mark.parametrize("code", ["ExpiredToken", "InvalidAccessKeyId"])
-def test_invalid_credentials_are_not_a_permission_error(store: StateStore, faults: Any, code: str) -> None:
+def test_invalid_credentials_are_not_a_permission_error(
+    store: StateStore, faults: S3FaultInjector, code: str
+) -> None:
     faults.return_error("GetObject", 400 if code == "ExpiredToken" else 403, code)
     error = str(get_load_error(store))
     assert f"credentials ({code})" in error
     assert "Allow" not in error
 
 
-def test_missing_credentials_are_reported(store: StateStore, faults: Any) -> None:
+def test_missing_credentials_are_reported(store: StateStore, faults: S3FaultInjector) -> None:
     assert store.bucket.name
     faults.raise_error("GetObject", NoCredentialsError())
     assert "credentials" in str(get_load_error(store))
@@ -75,7 +78,9 @@ def test_missing_credentials_are_reported(store: StateStore, faults: Any) -> Non
         ConnectionClosedError(endpoint_url="https://s3"),
     ],
 )
-def test_network_error_on_read_reports_no_change(store: StateStore, faults: Any, error: Exception) -> None:
+def test_network_error_on_read_reports_no_change(
+    store: StateStore, faults: S3FaultInjector, error: Exception
+) -> None:
     assert store.bucket.name
     faults.raise_error("GetObject", error)
     message = str(get_load_error(store))
@@ -85,20 +90,20 @@ def test_network_error_on_read_reports_no_change(store: StateStore, faults: Any,
 
 
 @pytest.mark.parametrize("operation", ["HeadBucket", "GetObject"])
-def test_malformed_response_is_reported(store: StateStore, faults: Any, operation: str) -> None:
+def test_malformed_response_is_reported(store: StateStore, faults: S3FaultInjector, operation: str) -> None:
     faults.raise_error(operation, MalformedResponseError(operation=operation, defect="an HTML page"))
     message = str(get_load_error(store))
     assert "a malformed response (an HTML page)" in message
 
 
-def test_head_bucket_error_is_translated(store: StateStore, faults: Any) -> None:
+def test_head_bucket_error_is_translated(store: StateStore, faults: S3FaultInjector) -> None:
     faults.raise_error("HeadBucket", EndpointConnectionError(endpoint_url="https://s3"))
     assert "s3:HeadBucket (s3:ListBucket) got no response" in str(get_load_error(store)).replace(
         " on s3://cdkd-state-123456789012", ""
     )
 
 
-def test_unknown_error_message_is_escaped(store: StateStore, faults: Any) -> None:
+def test_unknown_error_message_is_escaped(store: StateStore, faults: S3FaultInjector) -> None:
     faults.return_error("GetObject", 500, "InternalError", message="try\n\u202eagain")
     message = str(get_load_error(store))
     assert "InternalError: try\\u000a\\u202eagain" in message
@@ -108,13 +113,15 @@ def test_unknown_error_message_is_escaped(store: StateStore, faults: Any) -> Non
 @pytest.mark.parametrize(
     ("status", "code"), [(412, "PreconditionFailed"), (409, "ConditionalRequestConflict")]
 )
-def test_a_failed_condition_is_a_conflict(store: StateStore, faults: Any, status: int, code: str) -> None:
+def test_a_failed_condition_is_a_conflict(
+    store: StateStore, faults: S3FaultInjector, status: int, code: str
+) -> None:
     faults.return_error("PutObject", status, code)
     with pytest.raises(StateConflict):
         store.bucket.put("cdkd/x", b"{}", etag=None)
 
 
-def test_network_error_on_write_reports_unknown_result(store: StateStore, faults: Any) -> None:
+def test_network_error_on_write_reports_unknown_result(store: StateStore, faults: S3FaultInjector) -> None:
     assert store.bucket.name
     faults.raise_error("PutObject", ConnectionClosedError(endpoint_url="https://s3"))
     with pytest.raises(StateError, match="not known whether the write took effect"):

@@ -12,6 +12,7 @@ from botocore.exceptions import ReadTimeoutError
 from driftwarden.core.errors import LockHeld, StateBucketError, StateError
 from driftwarden.core.model import StackRef
 from driftwarden.state import LockOperation, StackLock, StateStore
+from tests.support.state.bucket import FakeClock, S3FaultInjector
 
 BUCKET = "cdkd-state-123456789012"
 KEY = "cdkd/Shop/us-east-1/lock.json"
@@ -37,13 +38,13 @@ def put_lock(s3: Any, body: Any) -> None:
     s3.put_object(Bucket=BUCKET, Key=KEY, Body=body if isinstance(body, bytes) else orjson.dumps(body))
 
 
-def make_foreign_lock(clock: Any, *, age: float, **changes: Any) -> dict[str, Any]:
+def make_foreign_lock(clock: FakeClock, *, age: float, **changes: Any) -> dict[str, Any]:
     acquired_at = int((clock.now - age) * 1000)
     fields = {"owner": "ann@build:7", "timestamp": acquired_at, "expiresAt": acquired_at + 30 * MINUTE * 1000}
     return {**fields, "operation": "deploy", **changes}
 
 
-def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_lock_object_matches_cdkd_format(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     with lock:
         assert get_stored_lock(s3) == {
             "owner": lock.owner,
@@ -58,7 +59,7 @@ def test_operation_names_match_cdkd_format() -> None:
     assert [operation.value for operation in LockOperation] == ["drift-accept", "drift-revert"]
 
 
-def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     put_lock(s3, make_foreign_lock(clock, age=5 * MINUTE))
     with pytest.raises(LockHeld) as caught:
         lock.acquire()
@@ -74,7 +75,7 @@ def test_held_lock_error_identifies_owner(lock: StackLock, s3: Any, clock: Any) 
     assert get_stored_lock(s3) == make_foreign_lock(clock, age=5 * MINUTE)
 
 
-def test_lock_of_a_later_release_is_respected(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_lock_of_a_later_release_is_respected(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     later = make_foreign_lock(clock, age=MINUTE) | {"operation": "drift-import", "schemaVersion": 2}
     put_lock(s3, later)
     with pytest.raises(LockHeld, match="operation drift-import"):
@@ -94,7 +95,7 @@ def test_locks_of_other_stacks_and_regions_do_not_matter(store: StateStore, lock
         other_lock.check(StackRef("Shop", "eu-west-1"))
 
 
-def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     put_lock(s3, make_foreign_lock(clock, age=30 * MINUTE))
     with lock:
         stored = get_stored_lock(s3)
@@ -103,7 +104,7 @@ def test_an_expired_lock_is_taken_over(lock: StackLock, s3: Any, clock: Any) -> 
 
 
 def test_concurrently_renewed_lock_is_not_taken_over(
-    lock: StackLock, s3: Any, clock: Any, faults: Any
+    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
 ) -> None:
     put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
     renewed = make_foreign_lock(clock, age=0)
@@ -113,7 +114,9 @@ def test_concurrently_renewed_lock_is_not_taken_over(
     assert get_stored_lock(s3) == renewed
 
 
-def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
+def test_loser_of_takeover_race_is_refused(
+    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
+) -> None:
     put_lock(s3, make_foreign_lock(clock, age=31 * MINUTE))
     faults.run_before("DeleteObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     winner = make_foreign_lock(clock, age=0, owner="bob@ci:1")
@@ -127,7 +130,9 @@ def test_loser_of_takeover_race_is_refused(lock: StackLock, s3: Any, clock: Any,
     assert get_stored_lock(s3) == winner
 
 
-def test_concurrently_released_lock_is_acquired(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
+def test_concurrently_released_lock_is_acquired(
+    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
+) -> None:
     put_lock(s3, make_foreign_lock(clock, age=MINUTE))
     faults.run_before("GetObject", lambda: s3.delete_object(Bucket=BUCKET, Key=KEY))
     with lock:
@@ -154,7 +159,7 @@ def test_malformed_lock_blocks_with_removal_hint(lock: StackLock, s3: Any, body:
     ],
 )
 def test_invalid_lock_fields_give_printable_message(
-    lock: StackLock, s3: Any, clock: Any, changes: dict[str, Any]
+    lock: StackLock, s3: Any, clock: FakeClock, changes: dict[str, Any]
 ) -> None:
     put_lock(s3, make_foreign_lock(clock, age=0, **changes))
     with pytest.raises(LockHeld) as caught:
@@ -168,7 +173,7 @@ def test_the_command_that_removes_a_lock_is_safe_to_paste(store: StateStore, s3:
         store.control.lock(StackRef("a;reboot $(x)", "us-east-1"), LockOperation.ACCEPT).acquire()
 
 
-def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     with lock:
         clock.now += 20 * MINUTE
         lock.renew()
@@ -179,14 +184,14 @@ def test_renewal_extends_expiry(lock: StackLock, s3: Any, clock: Any) -> None:
         assert stored["expiresAt"] == int((clock.now + 10 * MINUTE) * 1000)
 
 
-def test_check_fails_after_expiry(lock: StackLock, clock: Any) -> None:
+def test_check_fails_after_expiry(lock: StackLock, clock: FakeClock) -> None:
     with lock:
         clock.now += 30 * MINUTE
         with pytest.raises(LockHeld, match="not held any more"):
             lock.check(SHOP)
 
 
-def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_taken_over_lock_cannot_be_used(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     foreign_lock = make_foreign_lock(clock, age=0)
     with lock:
         put_lock(s3, foreign_lock)
@@ -207,14 +212,16 @@ def test_deleted_lock_cannot_be_renewed(lock: StackLock, s3: Any) -> None:
     assert get_stored_lock(s3) is None
 
 
-def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_releasing_leaves_a_lock_with_another_etag_alone(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     foreign_lock = make_foreign_lock(clock, age=0)
     with lock:
         put_lock(s3, foreign_lock)
     assert get_stored_lock(s3) == foreign_lock
 
 
-def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, clock: Any, faults: Any) -> None:
+def test_failed_renewal_keeps_expiry_and_can_be_retried(
+    lock: StackLock, clock: FakeClock, faults: S3FaultInjector
+) -> None:
     with lock:
         clock.now += 20 * MINUTE
         faults.run_before("PutObject", _raise(READ_TIMEOUT))
@@ -228,7 +235,9 @@ def test_failed_renewal_keeps_expiry_and_can_be_retried(lock: StackLock, clock: 
         lock.check(SHOP)
 
 
-def test_lock_survives_lost_renewal_response(lock: StackLock, s3: Any, clock: Any, faults: Any) -> None:
+def test_lock_survives_lost_renewal_response(
+    lock: StackLock, s3: Any, clock: FakeClock, faults: S3FaultInjector
+) -> None:
     with lock:
         faults.lose_response("PutObject", READ_TIMEOUT)
         with pytest.raises(StateError, match="no response"):
@@ -240,7 +249,9 @@ def test_lock_survives_lost_renewal_response(lock: StackLock, s3: Any, clock: An
     assert get_stored_lock(s3) is None
 
 
-def test_release_works_after_lost_renewal_response(lock: StackLock, s3: Any, faults: Any, clock: Any) -> None:
+def test_release_works_after_lost_renewal_response(
+    lock: StackLock, s3: Any, faults: S3FaultInjector, clock: FakeClock
+) -> None:
     with lock:
         clock.now += MINUTE
         faults.lose_response("PutObject", READ_TIMEOUT)
@@ -251,7 +262,7 @@ def test_release_works_after_lost_renewal_response(lock: StackLock, s3: Any, fau
 
 @pytest.mark.parametrize("error", [READ_TIMEOUT, KeyboardInterrupt()])
 def test_an_interrupted_acquire_leaves_no_lock_behind(
-    lock: StackLock, s3: Any, faults: Any, error: BaseException
+    lock: StackLock, s3: Any, faults: S3FaultInjector, error: BaseException
 ) -> None:
     faults.lose_response("PutObject", error)
     with pytest.raises((StateError, KeyboardInterrupt)), lock:
@@ -259,7 +270,7 @@ def test_an_interrupted_acquire_leaves_no_lock_behind(
     assert get_stored_lock(s3) is None
 
 
-def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: Any, clock: Any) -> None:
+def test_a_refused_acquire_never_removes_the_holders_lock(lock: StackLock, s3: Any, clock: FakeClock) -> None:
     put_lock(s3, make_foreign_lock(clock, age=0))
     with pytest.raises(LockHeld), lock:
         pass
@@ -274,7 +285,7 @@ def test_any_exception_releases_lock(lock: StackLock, s3: Any, error: BaseExcept
 
 
 def test_failed_release_warns_without_masking_error(
-    lock: StackLock, faults: Any, caplog: pytest.LogCaptureFixture
+    lock: StackLock, faults: S3FaultInjector, caplog: pytest.LogCaptureFixture
 ) -> None:
     with pytest.raises(ValueError, match="the real problem"), lock:
         faults.return_error("DeleteObject", 403, "AccessDenied")
@@ -282,19 +293,21 @@ def test_failed_release_warns_without_masking_error(
     assert "could not be released; it expires at 2023-11-14T22:43:20Z" in caplog.text
 
 
-def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: Any) -> None:
+def test_access_denied_is_not_reported_as_lock_held(lock: StackLock, faults: S3FaultInjector) -> None:
     faults.return_error("PutObject", 403, "AccessDenied")
     with pytest.raises(StateBucketError, match="s3:PutObject"):
         lock.acquire()
 
 
 class TestBackgroundRenewal:
-    def make_lock(self, store: StateStore, clock: Any) -> StackLock:
+    def make_lock(self, store: StateStore, clock: FakeClock) -> StackLock:
         return StackLock(
             store.bucket, key=KEY, ref=SHOP, operation=LockOperation.REVERT, clock=clock, renew_every=0.005
         )
 
-    def test_a_long_run_keeps_its_lock(self, store: StateStore, clock: Any, s3: Any, faults: Any) -> None:
+    def test_a_long_run_keeps_its_lock(
+        self, store: StateStore, clock: FakeClock, s3: Any, faults: S3FaultInjector
+    ) -> None:
         with self.make_lock(store, clock) as lock:
             clock.now += 40 * MINUTE
             for _ in range(2):
@@ -305,7 +318,7 @@ class TestBackgroundRenewal:
         assert get_stored_lock(s3) is None
 
     def test_a_renewal_that_fails_once_is_tried_again(
-        self, store: StateStore, clock: Any, faults: Any, caplog: pytest.LogCaptureFixture
+        self, store: StateStore, clock: FakeClock, faults: S3FaultInjector, caplog: pytest.LogCaptureFixture
     ) -> None:
         again = threading.Event()
 
@@ -319,7 +332,7 @@ class TestBackgroundRenewal:
         assert "could not be renewed yet" in caplog.text
 
     def test_a_lost_lock_stops_the_renewal_and_the_next_write(
-        self, store: StateStore, clock: Any, s3: Any, faults: Any
+        self, store: StateStore, clock: FakeClock, s3: Any, faults: S3FaultInjector
     ) -> None:
         foreign_lock = make_foreign_lock(clock, age=0)
         with self.make_lock(store, clock) as lock:
@@ -332,7 +345,7 @@ class TestBackgroundRenewal:
                 lock.check(SHOP)
         assert get_stored_lock(s3) == foreign_lock
 
-    def test_nothing_renews_after_release(self, store: StateStore, clock: Any) -> None:
+    def test_nothing_renews_after_release(self, store: StateStore, clock: FakeClock) -> None:
         with self.make_lock(store, clock):
             assert "lock-renewal" in {thread.name for thread in threading.enumerate()}
         assert "lock-renewal" not in {thread.name for thread in threading.enumerate()}

@@ -9,6 +9,7 @@ import pytest
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import StackRef
 from driftwarden.state import StateStore
+from tests.support.state.bucket import Put
 
 PLANTED = "tr0ub4dor-and-3"
 FORMS: tuple[Any, ...] = (PLANTED, [PLANTED], {PLANTED: PLANTED}, [{"sourceRegion": PLANTED}], [[PLANTED]])
@@ -33,7 +34,7 @@ def collect_messages(store: StateStore, region: str) -> list[str]:
 
 
 @pytest.mark.parametrize("key", STACK_FIELDS)
-def test_stack_field_is_not_echoed(store: StateStore, put: Any, key: str) -> None:
+def test_stack_field_is_not_echoed(store: StateStore, put: Put, key: str) -> None:
     for value in FORMS:
         body = {"version": 8, "region": "us-east-1", "resources": {}, "parentStack": "Root", key: value}
         for object_key in ("Shop/us-east-1/state.json", "Shop/state.json"):
@@ -43,7 +44,7 @@ def test_stack_field_is_not_echoed(store: StateStore, put: Any, key: str) -> Non
 
 
 @pytest.mark.parametrize("key", RESOURCE_FIELDS)
-def test_resource_field_is_not_echoed(store: StateStore, put: Any, key: str) -> None:
+def test_resource_field_is_not_echoed(store: StateStore, put: Put, key: str) -> None:
     for value in FORMS:
         row = {"physicalId": "q", "resourceType": "AWS::SQS::Queue", "properties": {}, key: value}
         put("Shop/us-east-1/state.json", resources={"Q": row})
@@ -51,7 +52,7 @@ def test_resource_field_is_not_echoed(store: StateStore, put: Any, key: str) -> 
 
 
 @pytest.mark.parametrize("row", FORMS)
-def test_malformed_resource_is_not_echoed(store: StateStore, put: Any, row: Any) -> None:
+def test_malformed_resource_is_not_echoed(store: StateStore, put: Put, row: Any) -> None:
     put("Shop/us-east-1/state.json", resources={"Q": row})
     (text,) = collect_messages(store, "us-east-1")
     assert text
@@ -59,7 +60,7 @@ def test_malformed_resource_is_not_echoed(store: StateStore, put: Any, row: Any)
 
 
 @pytest.mark.parametrize("body", [f'{{"version": {PLANTED}', f'"{PLANTED}"', f'{{"a": "{PLANTED}\n"}}'])
-def test_invalid_json_is_not_echoed(store: StateStore, put: Any, body: str) -> None:
+def test_invalid_json_is_not_echoed(store: StateStore, put: Put, body: str) -> None:
     put("Shop/us-east-1/state.json", body.encode())
     (text,) = collect_messages(store, "us-east-1")
     assert PLANTED not in text

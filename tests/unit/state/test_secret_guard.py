@@ -15,6 +15,7 @@ from driftwarden.core.model import ResourceState, StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.secrets.state_policy import find_secret_paths
 from driftwarden.state import LockOperation, StateStore, store
+from tests.support.state.bucket import Put
 
 SHOP = StackRef("Shop", "us-east-1")
 SECRET = "tr0ub4dor-and-3"
@@ -128,7 +129,7 @@ def redactor() -> Redactor:
 
 
 @pytest.fixture
-def save(store: StateStore, put: Any, redactor: Redactor) -> Any:
+def save(store: StateStore, put: Put, redactor: Redactor) -> Any:
     """Return a function that saves a changed resource and returns the error message, if any."""
 
     def saved(row: dict[str, Any], after: dict[str, Any], **other: Any) -> str:

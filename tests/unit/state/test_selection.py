@@ -11,6 +11,7 @@ from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.state import StateStore
 from driftwarden.state.selection import select_stacks
+from tests.support.state.bucket import Put
 
 WEB_EAST, WEB_WEST = StackRef("Web", "us-east-1"), StackRef("Web", "eu-west-1")
 SHOP = StackRef("Shop", "us-east-1")
@@ -51,7 +52,7 @@ def test_unknown_stack_without_similar_name_lists_some_stacks() -> None:
 
 class TestStoreSelect:
     def test_a_named_stack_is_found_without_listing_the_bucket(
-        self, store: StateStore, put: Any, calls: list[tuple[str, dict[str, Any]]]
+        self, store: StateStore, put: Put, calls: list[tuple[str, dict[str, Any]]]
     ) -> None:
         put("Shop/us-east-1/state.json")
         put("Shopping/us-east-1/state.json")
@@ -59,13 +60,13 @@ class TestStoreSelect:
         assert [params["Prefix"] for name, params in calls if name == "ListObjectsV2"] == ["cdkd/Shop/"]
 
     @pytest.mark.parametrize("name", ["Shop/us-east-1", "", "../cdkd/Shop", "Shop/"])
-    def test_a_path_is_not_a_name(self, store: StateStore, put: Any, name: str) -> None:
+    def test_a_path_is_not_a_name(self, store: StateStore, put: Put, name: str) -> None:
         put("Shop/us-east-1/state.json")
         assert store.select(name) == ()
 
     @pytest.mark.parametrize("region", [None, "us-east-1"])
     def test_legacy_state_without_region_is_selected(
-        self, store: StateStore, put: Any, region: str | None
+        self, store: StateStore, put: Put, region: str | None
     ) -> None:
         put("Shop/state.json")
         (ref,) = store.select("Shop", region)

@@ -14,6 +14,7 @@ from driftwarden.core.model import StackRef
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation, StateStore
 from driftwarden.state.schema import UNKNOWN_REGION
+from tests.support.state.bucket import FakeClock, Put, S3FaultInjector
 
 BUCKET = "cdkd-state-123456789012"
 SHOP = StackRef("Shop", "us-east-1")
@@ -30,7 +31,7 @@ def list_keys(s3: Any) -> list[str]:
 
 
 class TestListing:
-    def test_both_layouts_are_listed_in_order_of_name_and_region(self, store: StateStore, put: Any) -> None:
+    def test_both_layouts_are_listed_in_order_of_name_and_region(self, store: StateStore, put: Put) -> None:
         put("Web/us-east-1/state.json")
         put("Web/eu-west-1/state.json")
         put("App~Child/us-east-1/state.json")
@@ -71,7 +72,7 @@ class TestListing:
     def test_listing_is_paginated(
         self,
         store: StateStore,
-        put: Any,
+        put: Put,
         calls: list[tuple[str, dict[str, Any]]],
         monkeypatch: pytest.MonkeyPatch,
     ) -> None:
@@ -81,12 +82,12 @@ class TestListing:
         assert len(store.list_stacks()) == 101
         assert [name for name, _ in calls].count("ListObjectsV2") == 2
 
-    def test_a_legacy_record_that_was_migrated_is_one_stack(self, store: StateStore, put: Any) -> None:
+    def test_a_legacy_record_that_was_migrated_is_one_stack(self, store: StateStore, put: Put) -> None:
         put(REGIONAL_KEY)
         put(LEGACY_KEY, region="us-east-1")
         assert store.list_stacks() == (SHOP,)
 
-    def test_migrated_state_hides_legacy_state_without_region(self, store: StateStore, put: Any) -> None:
+    def test_migrated_state_hides_legacy_state_without_region(self, store: StateStore, put: Put) -> None:
         put(REGIONAL_KEY)
         put(LEGACY_KEY)
         assert store.list_stacks() == (SHOP,)
@@ -94,11 +95,11 @@ class TestListing:
     @pytest.mark.parametrize(
         "body", [b"{", b'{"version": 19, "region": "us-east-1"}', b"{}", b'{"region": 5}']
     )
-    def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Any, body: bytes) -> None:
+    def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Put, body: bytes) -> None:
         put(LEGACY_KEY, body)
         assert store.list_stacks() == (StackRef("Shop", ""),)
 
-    def test_names_with_control_characters_survive_the_listing(self, store: StateStore, put: Any) -> None:
+    def test_names_with_control_characters_survive_the_listing(self, store: StateStore, put: Put) -> None:
         put("Sh\x1b[31mop\n/us-east-1/state.json")
         (ref,) = store.list_stacks()
         assert ref.name == "Sh\x1b[31mop\n"
@@ -106,7 +107,7 @@ class TestListing:
 
 
 class TestLoading:
-    def test_origin_identifies_object_version(self, store: StateStore, s3: Any, put: Any) -> None:
+    def test_origin_identifies_object_version(self, store: StateStore, s3: Any, put: Put) -> None:
         s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
         put(REGIONAL_KEY)
         head = s3.head_object(Bucket=BUCKET, Key=f"cdkd/{REGIONAL_KEY}")
@@ -121,32 +122,32 @@ class TestLoading:
         ):
             store.load(SHOP)
 
-    def test_a_legacy_record_of_the_wanted_region_is_read(self, store: StateStore, put: Any) -> None:
+    def test_a_legacy_record_of_the_wanted_region_is_read(self, store: StateStore, put: Put) -> None:
         put(LEGACY_KEY, region="us-east-1")
         state = store.load(SHOP)
         assert (state.ref, state.origin.key) == (SHOP, f"cdkd/{LEGACY_KEY}")
 
-    def test_a_legacy_record_of_another_region_is_not_this_stack(self, store: StateStore, put: Any) -> None:
+    def test_a_legacy_record_of_another_region_is_not_this_stack(self, store: StateStore, put: Put) -> None:
         put(LEGACY_KEY, region="eu-west-1")
         with pytest.raises(StateNotFound):
             store.load(SHOP)
 
     @pytest.mark.parametrize("region", ["us-east-1", ""])
     def test_a_legacy_record_without_a_region_asks_for_a_deploy(
-        self, store: StateStore, put: Any, region: str
+        self, store: StateStore, put: Put, region: str
     ) -> None:
         put(LEGACY_KEY)
         with pytest.raises(StateUnreadable, match="cdkd migrates the record"):
             store.load(StackRef("Shop", region))
 
-    def test_the_key_of_the_current_layout_wins(self, store: StateStore, put: Any) -> None:
+    def test_the_key_of_the_current_layout_wins(self, store: StateStore, put: Put) -> None:
         put(REGIONAL_KEY, version=9)
         put(LEGACY_KEY, version=1, region="us-east-1")
         assert store.load(SHOP).version == 9
 
     @pytest.mark.parametrize("body", [b"{", b'{"version": 19}', b"[]"])
     def test_an_unreadable_record_is_an_error_in_either_layout(
-        self, store: StateStore, put: Any, body: bytes
+        self, store: StateStore, put: Put, body: bytes
     ) -> None:
         put(REGIONAL_KEY, body)
         put("Old/state.json", body)
@@ -154,13 +155,13 @@ class TestLoading:
             with pytest.raises(StateUnreadable):
                 store.load(ref)
 
-    def test_unknown_fields_are_preserved(self, store: StateStore, put: Any) -> None:
+    def test_unknown_fields_are_preserved(self, store: StateStore, put: Put) -> None:
         document = {"version": 8, "resources": {"Q": 5}, "future": {"deep": [1, None]}}
         put(REGIONAL_KEY, document)
         assert store.load_document(SHOP) == document
         assert [row.logical_id for row in store.load(SHOP).unreadable] == ["Q"]
 
-    def test_stacks_load_concurrently(self, clients: Clients, s3: Any, put: Any) -> None:
+    def test_stacks_load_concurrently(self, clients: Clients, s3: Any, put: Put) -> None:
         names = [f"Stack{number}" for number in range(40)]
         for name in names:
             put(f"{name}/us-east-1/state.json", stackName=name)
@@ -173,12 +174,12 @@ class TestLoading:
 class TestAncestors:
     CHILD = StackRef("Shop~A~B", "us-east-1")
 
-    def put_nested_stacks(self, put: Any, **root: Any) -> None:
+    def put_nested_stacks(self, put: Put, **root: Any) -> None:
         put("Shop~A~B/us-east-1/state.json", parentStack="Shop~A", parentRegion="us-east-1")
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="us-east-1")
         put(REGIONAL_KEY, **root)
 
-    def test_foreign_regions_are_inherited(self, store: StateStore, put: Any) -> None:
+    def test_foreign_regions_are_inherited(self, store: StateStore, put: Put) -> None:
         self.put_nested_stacks(
             put, imports=[{"sourceStack": "Net", "sourceRegion": "eu-west-1", "exportName": "v"}]
         )
@@ -186,22 +187,22 @@ class TestAncestors:
         assert state.foreign_regions == {"eu-west-1"}
         assert (state.parent, state.warnings) == (StackRef("Shop~A", "us-east-1"), ())
 
-    def test_local_ancestors_add_no_foreign_region(self, store: StateStore, put: Any) -> None:
+    def test_local_ancestors_add_no_foreign_region(self, store: StateStore, put: Put) -> None:
         self.put_nested_stacks(
             put, imports=[{"sourceStack": "Net", "sourceRegion": "us-east-1", "exportName": "v"}]
         )
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
-    def test_parent_region_is_inherited(self, store: StateStore, put: Any) -> None:
+    def test_parent_region_is_inherited(self, store: StateStore, put: Put) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop", parentRegion="eu-west-1")
         put("Shop/eu-west-1/state.json")
         assert store.load(StackRef("Shop~A", "us-east-1")).foreign_regions == {"eu-west-1"}
 
-    def test_parent_cycle_terminates(self, store: StateStore, put: Any) -> None:
+    def test_parent_cycle_terminates(self, store: StateStore, put: Put) -> None:
         self.put_nested_stacks(put, parentStack="Shop~A~B")
         assert store.load(self.CHILD).foreign_regions == frozenset()
 
-    def test_a_missing_ancestor_is_a_warning(self, store: StateStore, put: Any) -> None:
+    def test_a_missing_ancestor_is_a_warning(self, store: StateStore, put: Put) -> None:
         put(REGIONAL_KEY, parentStack="hunter22", parentRegion="hunter23")
         state = store.load(SHOP)
         (warning,) = state.warnings
@@ -211,7 +212,7 @@ class TestAncestors:
 
     @pytest.mark.parametrize("body", [b"{", b'{"version": 19}'])
     def test_an_unreadable_ancestor_makes_references_ambiguous(
-        self, store: StateStore, put: Any, body: bytes
+        self, store: StateStore, put: Put, body: bytes
     ) -> None:
         put("Shop~A/us-east-1/state.json", parentStack="Shop")
         put(REGIONAL_KEY, body)
@@ -229,7 +230,7 @@ class TestSaving:
             store.save(state, loaded, {**loaded, **changes}, lock=lock, redactor=Redactor())
 
     def test_only_the_change_and_the_time_are_written(
-        self, store: StateStore, s3: Any, put: Any, clock: Any
+        self, store: StateStore, s3: Any, put: Put, clock: FakeClock
     ) -> None:
         before = {
             "version": 8,
@@ -247,18 +248,18 @@ class TestSaving:
 
     @pytest.mark.parametrize(("version", "written"), [(8, 8), (11, 11)])
     def test_the_version_read_is_kept(
-        self, store: StateStore, s3: Any, put: Any, version: int, written: int
+        self, store: StateStore, s3: Any, put: Put, version: int, written: int
     ) -> None:
         put(REGIONAL_KEY, version=version)
         self.save(store)
         assert read_json(s3, REGIONAL_KEY)["version"] == written
 
-    def test_an_absent_version_stays_absent(self, store: StateStore, s3: Any, put: Any) -> None:
+    def test_an_absent_version_stays_absent(self, store: StateStore, s3: Any, put: Put) -> None:
         put(REGIONAL_KEY, {"resources": {}})
         self.save(store)
         assert "version" not in read_json(s3, REGIONAL_KEY)
 
-    def test_concurrent_modification_is_not_overwritten(self, store: StateStore, s3: Any, put: Any) -> None:
+    def test_concurrent_modification_is_not_overwritten(self, store: StateStore, s3: Any, put: Put) -> None:
         put(REGIONAL_KEY)
         state, loaded = store.load(SHOP), store.load_document(SHOP)
         put(REGIONAL_KEY, outputs={"by": "somebody else"})
@@ -268,7 +269,7 @@ class TestSaving:
         assert read_json(s3, REGIONAL_KEY)["outputs"] == {"by": "somebody else"}
 
     def test_a_record_that_was_deleted_meanwhile_stays_deleted(
-        self, store: StateStore, s3: Any, put: Any
+        self, store: StateStore, s3: Any, put: Put
     ) -> None:
         put(REGIONAL_KEY)
         state, loaded = store.load(SHOP), store.load_document(SHOP)
@@ -278,7 +279,7 @@ class TestSaving:
         assert list_keys(s3) == []
 
     def test_without_the_stacks_own_lock_nothing_is_written(
-        self, store: StateStore, s3: Any, put: Any, clock: Any
+        self, store: StateStore, s3: Any, put: Put, clock: FakeClock
     ) -> None:
         put(REGIONAL_KEY)
         state, loaded = store.load(SHOP), store.load_document(SHOP)
@@ -297,7 +298,7 @@ class TestSaving:
         assert "lastModified" not in read_json(s3, REGIONAL_KEY)
 
     def test_a_legacy_record_moves_to_the_key_of_its_region(
-        self, store: StateStore, s3: Any, put: Any
+        self, store: StateStore, s3: Any, put: Put
     ) -> None:
         put(LEGACY_KEY, region="us-east-1", version=1)
         self.save(store)
@@ -305,7 +306,7 @@ class TestSaving:
         assert read_json(s3, REGIONAL_KEY)["version"] == 1
 
     def test_a_legacy_record_that_cannot_be_deleted_does_not_fail_the_write(
-        self, store: StateStore, s3: Any, put: Any, faults: Any
+        self, store: StateStore, s3: Any, put: Put, faults: S3FaultInjector
     ) -> None:
         put(LEGACY_KEY, region="us-east-1")
         state, loaded = store.load(SHOP), store.load_document(SHOP)
@@ -316,7 +317,7 @@ class TestSaving:
 
     @pytest.mark.parametrize("change", ["legacy", "current"])
     def test_a_legacy_record_that_changed_or_moved_meanwhile_is_a_conflict(
-        self, store: StateStore, s3: Any, put: Any, change: str
+        self, store: StateStore, s3: Any, put: Put, change: str
     ) -> None:
         put(LEGACY_KEY, region="us-east-1")
         state, loaded = store.load(SHOP), store.load_document(SHOP)
@@ -326,7 +327,7 @@ class TestSaving:
         assert f"cdkd/{LEGACY_KEY}" in list_keys(s3)
 
     @pytest.mark.parametrize("value", [2**70, "\ud800", object()])
-    def test_unserializable_value_is_rejected(self, store: StateStore, s3: Any, put: Any, value: Any) -> None:
+    def test_unserializable_value_is_rejected(self, store: StateStore, s3: Any, put: Put, value: Any) -> None:
         put(REGIONAL_KEY)
         with pytest.raises(StateError, match="nothing was written"):
             self.save(store, outputs={"x": value})

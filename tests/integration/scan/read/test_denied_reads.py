@@ -12,7 +12,7 @@ from botocore.exceptions import ClientError
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation
-from tests.support.handlers.scanner import ACCOUNT
+from tests.support.handlers.scanner import ACCOUNT, ScannerHarness
 from tests.support.handlers.shop_stack import CANARY, REFERENCE, STATE_KEY, get_changes
 
 BLOCK = dict.fromkeys(
@@ -30,7 +30,7 @@ TEMPLATE = {
 class Bucket:
     """A stack with one bucket. Requests for it whose operation is in `denied` fail."""
 
-    def __init__(self, harness: Any, monkeypatch: pytest.MonkeyPatch, source: str) -> None:
+    def __init__(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, source: str) -> None:
         self.harness, self.source, self.s3 = harness, source, harness.s3
         self.denied: set[str] = set()
         self.deploys = self.scans = 0
@@ -93,7 +93,9 @@ class Bucket:
 
 
 @pytest.fixture(params=["cdkd", "cloudformation"])
-def bucket(harness: Any, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> Bucket:
+def bucket(
+    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> Bucket:
     return Bucket(harness, monkeypatch, request.param)
 
 

@@ -11,6 +11,7 @@ from botocore.client import BaseClient
 
 from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import (
     CANARY,
     REFERENCE,
@@ -29,7 +30,9 @@ __all__ = ["queue", "shop"]
 ACCEPTANCES_KEY = "cdkd/_driftwarden/acceptances/Shop/us-east-1.json"
 
 
-def test_captured_drift_stays_open_and_only_strict_reverts_it(harness: Any, queue: ShopStack) -> None:
+def test_captured_drift_stays_open_and_only_strict_reverts_it(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     edit(queue, VisibilityTimeout=5)
     queue.scan()
     harness.alerts()
@@ -44,7 +47,9 @@ def test_captured_drift_stays_open_and_only_strict_reverts_it(harness: Any, queu
     assert queue.scan()["exitStatus"] == 0
 
 
-def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(harness: Any, queue: ShopStack) -> None:
+def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     deploy(queue, VisibilityTimeout=60)
     queue.scan()
     (alert,) = harness.alerts()
@@ -52,7 +57,9 @@ def test_mismatch_never_seen_as_drift_does_not_blame_an_edit(harness: Any, queue
     assert "changed outside" not in alert["Message"]
 
 
-def test_accepted_value_is_suppressed_until_the_template_changes(harness: Any, queue: ShopStack) -> None:
+def test_accepted_value_is_suppressed_until_the_template_changes(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     edit(queue, VisibilityTimeout=5)
     deploy(queue)
     assert drift("--accept", "-y").status == 0
@@ -84,7 +91,9 @@ def test_rollback_between_two_scans_ends_an_acceptance(queue: ShopStack, options
     assert get_changes(queue.scan()) == {"Orders.VisibilityTimeout": (30, 5)}
 
 
-def test_rollback_that_removes_an_accepted_tag_ends_its_acceptance(harness: Any, queue: ShopStack) -> None:
+def test_rollback_that_removes_an_accepted_tag_ends_its_acceptance(
+    harness: ScannerHarness, queue: ShopStack
+) -> None:
     harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     assert drift("--strict", "--accept", "-y").status == 0
     assert get_changes(queue.scan()) == {}
@@ -111,7 +120,7 @@ def test_accepted_value_that_cdkd_does_not_capture_is_suppressed(queue: ShopStac
     assert run("read", "Shop", "Orders").reports["DelaySeconds"] == 0
 
 
-def test_malformed_acceptances_are_reported_and_preserved(harness: Any, queue: ShopStack) -> None:
+def test_malformed_acceptances_are_reported_and_preserved(harness: ScannerHarness, queue: ShopStack) -> None:
     harness.s3.put_object(Bucket="state", Key=ACCEPTANCES_KEY, Body=b"{")
     edit(queue, VisibilityTimeout=5)
     assert "is corrupt" in drift().out
@@ -120,7 +129,9 @@ def test_malformed_acceptances_are_reported_and_preserved(harness: Any, queue: S
 
 
 @pytest.mark.parametrize("ending", ["accept", "revert", "declare"])
-def test_undeclared_edit_between_scans_stays_open_until(ending: str, harness: Any, queue: ShopStack) -> None:
+def test_undeclared_edit_between_scans_stays_open_until(
+    ending: str, harness: ScannerHarness, queue: ShopStack
+) -> None:
     harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"by": "hand"})
     for seconds in (40, 50):
         edit(queue, DelaySeconds=9, VisibilityTimeout=seconds)
@@ -194,7 +205,7 @@ def test_launch_template_version_from_outside_is_open_until(
     assert get_changes(shop.scan()) == {}
 
 
-def test_replaced_resource_gets_a_new_snapshot(harness: Any, queue: ShopStack) -> None:
+def test_replaced_resource_gets_a_new_snapshot(harness: ScannerHarness, queue: ShopStack) -> None:
     url = harness.sqs.create_queue(QueueName="new", Attributes={"DelaySeconds": "9"})["QueueUrl"]
     queue.rows["Orders"]["physicalId"] = url
     queue.write_state()
@@ -220,7 +231,7 @@ def test_replaced_code_survives_a_deploy_and_can_be_accepted(shop: ShopStack) ->
 
 
 def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
-    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
@@ -240,7 +251,7 @@ def test_absorbed_secret_is_detected_and_accepted_without_being_stored(
 
 
 def test_edit_is_found_when_the_referenced_secret_is_deleted(
-    harness: Any, queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, queue: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
     boto3.client("secretsmanager").create_secret(Name="db", SecretString=json.dumps({"password": CANARY}))
@@ -255,7 +266,7 @@ def test_edit_is_found_when_the_referenced_secret_is_deleted(
     assert "battery" not in "".join(map(harness.body, harness.stored()))
 
 
-def test_history_digests_do_not_depend_on_a_short_password(harness: Any, queue: ShopStack) -> None:
+def test_history_digests_do_not_depend_on_a_short_password(harness: ScannerHarness, queue: ShopStack) -> None:
     harness.sqs.tag_queue(QueueUrl=queue.url, Tags={"password": "other"})
     expectations = []
     for password in ("abc12", "abc13"):
@@ -285,7 +296,7 @@ def test_cli_finds_the_deployment_or_says_that_there_is_none(
 
 
 def test_value_that_was_correct_is_not_new_while_the_stack_is_locked(
-    harness: Any, queue: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, queue: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     touched = [{"logicalId": "Orders", "at": "2999-01-01T00:00:00Z"}]
     monkeypatch.setenv("CHANGES_QUEUE", "changes")

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import LONG_AGO, ShopStack, drift, get_changes, shop
 
 __all__ = ["shop"]
@@ -98,7 +99,7 @@ def test_accepted_tag_is_expected_until_the_template_changes_that_tag(deploy: De
     ("final", "reason"), [(tags(a="2"), "overwritten"), (tags(a="1", b="1"), "declared")]
 )
 def test_finding_ends_as_declared_only_for_its_own_tag(
-    harness: Any, deploy: Deploy, final: Any, reason: str
+    harness: ScannerHarness, deploy: Deploy, final: Any, reason: str
 ) -> None:
     deploy("SQS::Queue", tags(a="1"), tags(a="1", b="1"))
     harness.alerts()

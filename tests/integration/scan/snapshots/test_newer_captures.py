@@ -9,6 +9,7 @@ import pytest
 
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
 from driftwarden.core.property_paths import replace_value
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, deploy, drift, edit, get_changes, queue, shop
 
 __all__ = ["queue", "shop"]
@@ -58,7 +59,7 @@ def test_removed_field_that_is_read_stays_drift(shop: ShopStack, path: str, valu
 
 
 def test_failed_update_alerts_as_incomplete_and_the_next_deploy_ends_it(
-    queue: ShopStack, harness: Any
+    queue: ShopStack, harness: ScannerHarness
 ) -> None:
     harness.alerts()
     queue.rows["Orders"]["unsettledProperties"] = ["VisibilityTimeout"]

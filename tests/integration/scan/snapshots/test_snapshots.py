@@ -16,6 +16,7 @@ from driftwarden.core.model import ReadFailure
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import (
     CANARY,
     LONG_AGO,
@@ -40,7 +41,7 @@ def get_finding_states(report: dict[str, Any]) -> dict[str, str]:
     }
 
 
-def test_detects_edited_function_code(harness: Any, shop: ShopStack) -> None:
+def test_detects_edited_function_code(harness: ScannerHarness, shop: ShopStack) -> None:
     shop.scan()
     before = shop.load_snapshot()["resources"]["Worker"]
     shop.edit_code("2")
@@ -64,12 +65,12 @@ def test_detects_change_to_undeclared_property(shop: ShopStack) -> None:
     assert get_changes(shop.scan()) == {"Worker.Handler": ("index.handler", "other.handler")}
 
 
-def test_unchanged_stack_sends_no_alert(harness: Any, shop: ShopStack) -> None:
+def test_unchanged_stack_sends_no_alert(harness: ScannerHarness, shop: ShopStack) -> None:
     assert [shop.scan()["exitStatus"] for _ in range(3)] == [0, 0, 0]
     assert harness.alerts() == []
 
 
-def test_unchanged_snapshot_is_not_rewritten(harness: Any, shop: ShopStack) -> None:
+def test_unchanged_snapshot_is_not_rewritten(harness: ScannerHarness, shop: ShopStack) -> None:
     shop.scan()
     first = harness.s3.head_object(Bucket="reports", Key=SNAPSHOT_KEY)["LastModified"], shop.load_snapshot()
     harness.s3.put_object(
@@ -80,7 +81,7 @@ def test_unchanged_snapshot_is_not_rewritten(harness: Any, shop: ShopStack) -> N
     assert shop.load_snapshot() == first[1]
 
 
-def test_empty_resource_snapshot_stays_unchanged(harness: Any, shop: ShopStack) -> None:
+def test_empty_resource_snapshot_stays_unchanged(harness: ScannerHarness, shop: ShopStack) -> None:
     boto3.client("ssm").put_parameter(Name="limit", Type="String", Value="5")
     declared = {"Name": "limit", "Type": "String", "Value": "5", "Tier": "Standard", "DataType": "text"}
     unset = {"AllowedPattern": "", "Description": "", "Policies": [], "Tags": {}}
@@ -95,7 +96,7 @@ def test_empty_resource_snapshot_stays_unchanged(harness: Any, shop: ShopStack) 
     assert shop.load_snapshot() == first
 
 
-def test_change_persists_until_restored_then_resolves_once(harness: Any, shop: ShopStack) -> None:
+def test_change_persists_until_restored_then_resolves_once(harness: ScannerHarness, shop: ShopStack) -> None:
     shop.scan()
     shop.edit_code("2")
     states = [get_finding_states(shop.scan()).get("Worker.CodeSha256") for _ in range(2)]
@@ -118,7 +119,7 @@ def test_code_deploy_resets_code_snapshot(shop: ShopStack) -> None:
 
 
 def test_snapshot_is_not_saved_during_deploy(
-    harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+    harness: ScannerHarness, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
         "driftwarden.state.store.StateStore.get_lock_status",
@@ -128,7 +129,7 @@ def test_snapshot_is_not_saved_during_deploy(
     assert SNAPSHOT_KEY not in harness.stored()
 
 
-def test_attachments_from_other_stacks_are_excluded(harness: Any, shop: ShopStack) -> None:
+def test_attachments_from_other_stacks_are_excluded(harness: ScannerHarness, shop: ShopStack) -> None:
     topic = boto3.client("sns").create_topic(Name="news")["TopicArn"]
     shop.rows["News"] = {
         "physicalId": topic,
@@ -150,7 +151,9 @@ def test_attachments_from_other_stacks_are_excluded(harness: Any, shop: ShopStac
     assert get_changes(shop.scan()) == {}
 
 
-def test_new_read_format_recaptures_values_but_keeps_reported_changes(harness: Any, shop: ShopStack) -> None:
+def test_new_read_format_recaptures_values_but_keeps_reported_changes(
+    harness: ScannerHarness, shop: ShopStack
+) -> None:
     shop.scan()
     shop.edit_code("2")
     shop.scan()
@@ -163,7 +166,7 @@ def test_new_read_format_recaptures_values_but_keeps_reported_changes(harness: A
     assert [list(get_changes(shop.scan())) for _ in range(2)] == [["Worker.CodeSha256"]] * 2
 
 
-def test_ignore_rules_apply_to_snapshot_changes(harness: Any, shop: ShopStack) -> None:
+def test_ignore_rules_apply_to_snapshot_changes(harness: ScannerHarness, shop: ShopStack) -> None:
     rule = '[[ignore]]\nstack = "Shop"\nlogical_id = "Worker"\npath = "CodeSha256"\nreason = "hot fixes"\n'
     harness.s3.put_object(Bucket="state", Key="cdkd/_driftwarden/ignore.toml", Body=rule)
     shop.scan()
@@ -187,7 +190,7 @@ def test_snapshot_changes_follow_undeclared_setting(
 
 class TestUnavailableData:
     def test_unavailable_snapshot_keeps_findings_open(
-        self, harness: Any, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
+        self, harness: ScannerHarness, shop: ShopStack, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         shop.scan()
         shop.edit_code("2")
@@ -228,7 +231,9 @@ class TestUnavailableData:
         assert shop.load_snapshot()["resources"]["Worker"] == snapshot
 
     @pytest.mark.parametrize("body", [b"", b"{", b"[]", b'{"schemaVersion": 1}', b"\xff"])
-    def test_malformed_snapshot_is_recreated(self, harness: Any, shop: ShopStack, body: bytes) -> None:
+    def test_malformed_snapshot_is_recreated(
+        self, harness: ScannerHarness, shop: ShopStack, body: bytes
+    ) -> None:
         harness.s3.put_object(Bucket="reports", Key=SNAPSHOT_KEY, Body=body)
         assert shop.scan()["exitStatus"] == 0
         shop.edit_code("2")
@@ -239,7 +244,7 @@ class TestSecrets:
     """Secrets are stored as an HMAC under a KMS data key, or omitted."""
 
     @pytest.fixture
-    def snapshot_kms_key(self, harness: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def snapshot_kms_key(self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", boto3.client("kms").create_key()["KeyMetadata"]["Arn"])
 
     @pytest.fixture
@@ -255,13 +260,13 @@ class TestSecrets:
 
         return plant
 
-    def collect_outputs(self, harness: Any) -> str:
+    def collect_outputs(self, harness: ScannerHarness) -> str:
         stored = "".join(harness.body(key) for key in harness.stored())
         return "".join((stored, json.dumps(harness.alerts()), harness.log(), harness.printed()))
 
     @pytest.mark.usefixtures("snapshot_kms_key")
     def test_changed_secret_is_detected_and_masked(
-        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: ScannerHarness, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
@@ -274,7 +279,7 @@ class TestSecrets:
         assert "battery" not in self.collect_outputs(harness)
 
     def test_secret_is_omitted_without_kms_key(
-        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: ScannerHarness, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
@@ -285,7 +290,11 @@ class TestSecrets:
 
     @pytest.mark.usefixtures("snapshot_kms_key")
     def test_missing_kms_key_preserves_snapshot(
-        self, harness: Any, shop: ShopStack, planted: Callable[[str], None], monkeypatch: pytest.MonkeyPatch
+        self,
+        harness: ScannerHarness,
+        shop: ShopStack,
+        planted: Callable[[str], None],
+        monkeypatch: pytest.MonkeyPatch,
     ) -> None:
         planted(f"a{CANARY}")
         shop.scan()
@@ -297,7 +306,7 @@ class TestSecrets:
 
     @pytest.mark.usefixtures("snapshot_kms_key")
     def test_secret_hashes_differ_between_snapshots(
-        self, harness: Any, shop: ShopStack, planted: Callable[[str], None]
+        self, harness: ScannerHarness, shop: ShopStack, planted: Callable[[str], None]
     ) -> None:
         planted(f"a{CANARY}")
         digests = []

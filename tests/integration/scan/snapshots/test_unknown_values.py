@@ -29,6 +29,7 @@ from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.mask import get_nested_value
 from scan_stack.comparison import Comparison, build_report
 from scan_stack.context import ScanContext
+from tests.support.handlers.scanner import ScannerHarness
 from tests.support.paths import ROOT
 from tests.support.recordings.readbacks import (
     CORPUS,
@@ -158,7 +159,7 @@ def test_every_format_renders(file: FilePath, data: st.DataObject) -> None:
 @settings(SETTINGS, max_examples=EXAMPLES // 10)
 @given(data=st.data())
 def test_critical_edit_of_another_property_alerts(
-    harness: Any, monkeypatch: pytest.MonkeyPatch, file: FilePath, data: st.DataObject
+    harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, file: FilePath, data: st.DataObject
 ) -> None:
     case = index_cases(file)[data.draw(st.sampled_from(list_critical_cases(file)))]
     edit = CRITICAL_EDITS[case["resourceType"]]

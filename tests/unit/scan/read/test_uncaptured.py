@@ -9,14 +9,14 @@ from driftwarden.compare import ComparisonContext, compare
 from driftwarden.core.difference import Difference
 from driftwarden.resources.services.autoscaling.group import AUTO_SCALING_GROUP
 from driftwarden.resources.services.s3.bucket import BUCKET
-from tests.support.resources.responses import assert_live, make_record
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live, make_record
 
 BACKUP = {"RoleARN": "r", "BucketARN": "arn:aws:s3:::backup", "CompressionFormat": "GZIP"}
 
 BUCKET_OPERATIONS = [call.operation for call in BUCKET.calls]
 
 
-def find_changes(read: Any, kind: str, template: Mapping[str, Any]) -> tuple[Difference, ...]:
+def find_changes(read: ResourceReader, kind: str, template: Mapping[str, Any]) -> tuple[Difference, ...]:
     record = make_record("Subject", kind, "subject", template)
     context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"Subject": record})
     return compare(
@@ -24,7 +24,7 @@ def find_changes(read: Any, kind: str, template: Mapping[str, Any]) -> tuple[Dif
     ).changes
 
 
-def test_lifecycle_conditions_use_template_format(responses: Any, read: Any) -> None:
+def test_lifecycle_conditions_use_template_format(responses: StubResponses, read: ResourceReader) -> None:
     def bucket(**conditions: Any) -> dict[str, Any]:
         rule = {"Id": "old", "Status": "Enabled", "ExpirationInDays": 30, **conditions}
         return {"LifecycleConfiguration": {"Rules": [rule]}}
@@ -44,7 +44,7 @@ def test_lifecycle_conditions_use_template_format(responses: Any, read: Any) -> 
     assert find_changes(read, "AWS::S3::Bucket", bucket(TagFilters=[{**tag, "Value": "yes"}]))
 
 
-def test_firehose_backup_is_compared(responses: Any, read: Any) -> None:
+def test_firehose_backup_is_compared(responses: StubResponses, read: ResourceReader) -> None:
     kind = "AWS::KinesisFirehose::DeliveryStream"
     responses["firehose:ListTagsForDeliveryStream"] = {"Tags": [], "HasMoreTags": False}
     for destination in ("HttpEndpoint", "Splunk", "Amazonopensearchservice"):
@@ -64,7 +64,7 @@ def test_firehose_backup_is_compared(responses: Any, read: Any) -> None:
         assert find_changes(read, kind, stream(destination, "elsewhere"))
 
 
-def test_uncaptured_fields_are_compared_with_template(responses: Any, read: Any) -> None:
+def test_uncaptured_fields_are_compared_with_template(responses: StubResponses, read: ResourceReader) -> None:
     def build_tags(propagate: bool) -> dict[str, Any]:
         return {"Tags": [{"Key": "team", "Value": "shop", "PropagateAtLaunch": propagate}]}
 

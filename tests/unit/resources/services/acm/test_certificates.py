@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 CERTIFICATE = "AWS::CertificateManager::Certificate"
 ARN = "arn:aws:acm:eu-central-1:111122223333:certificate/1"
 
 
 @pytest.fixture
-def certificate(responses: Any) -> Any:
+def certificate(responses: StubResponses) -> Any:
     options = {"CertificateTransparencyLoggingPreference": "ENABLED", "Export": "DISABLED"}
     responses["acm:DescribeCertificate"] = {
         "Certificate": {
@@ -28,7 +29,7 @@ def certificate(responses: Any) -> Any:
     return responses
 
 
-def test_reads_certificate(certificate: Any, read: Any) -> None:
+def test_reads_certificate(certificate: Any, read: ResourceReader) -> None:
     assert read(CERTIFICATE, ARN) == LiveResource(
         {
             "DomainName": "example.com",
@@ -41,7 +42,7 @@ def test_reads_certificate(certificate: Any, read: Any) -> None:
     )
 
 
-def test_tags_not_found_is_not_deletion(certificate: Any, read: Any) -> None:
+def test_tags_not_found_is_not_deletion(certificate: Any, read: ResourceReader) -> None:
     certificate.add_error("acm:ListTagsForCertificate", "ResourceNotFoundException")
 
-    assert "Tags" not in read(CERTIFICATE, ARN).properties
+    assert "Tags" not in assert_live(read(CERTIFICATE, ARN))

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 PARENT = {"RestApiId": "a1"}
 STAGE = "AWS::ApiGateway::Stage"
@@ -25,7 +26,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_reads_account_settings(responses: Any, read: Any) -> None:
+def test_reads_account_settings(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetAccount"] = {"cloudwatchRoleArn": "arn:role"}
     assert get_properties(read("AWS::ApiGateway::Account", "account")) == {"CloudWatchRoleArn": "arn:role"}
 
@@ -51,27 +52,31 @@ def test_reads_account_settings(responses: Any, read: Any) -> None:
     ],
 )
 def test_unconfigured_child_has_empty_values(
-    responses: Any, read: Any, kind: str, operation: str, expected: dict[str, Any]
+    responses: StubResponses, read: ResourceReader, kind: str, operation: str, expected: dict[str, Any]
 ) -> None:
     responses[f"apigateway:{operation}"] = {}
     assert get_properties(read(kind, "x", PARENT)) == {"RestApiId": "a1", **expected}
 
 
 @pytest.mark.parametrize(("kind", "operation"), CHILDREN)
-def test_missing_api_id_skips_read(responses: Any, read: Any, kind: str, operation: str) -> None:
+def test_missing_api_id_skips_read(
+    responses: StubResponses, read: ResourceReader, kind: str, operation: str
+) -> None:
     assert isinstance(read(kind, "x", {}), UnsupportedResource)
     assert responses.get_requests(f"apigateway:{operation}") == []
 
 
 @pytest.mark.parametrize(("kind", "operation"), [*CHILDREN, (METHOD, "GetMethod")])
-def test_not_found_is_deleted(responses: Any, read: Any, kind: str, operation: str) -> None:
+def test_not_found_is_deleted(
+    responses: StubResponses, read: ResourceReader, kind: str, operation: str
+) -> None:
     responses.add_error(f"apigateway:{operation}", "NotFoundException", status=404)
     assert read(kind, "a1|r1|GET" if kind == METHOD else "x", PARENT) == DeletedResource()
 
 
 @pytest.mark.parametrize(("kind", "operation"), [*CHILDREN, (METHOD, "GetMethod")])
 def test_a_denied_call_names_the_http_method_permission(
-    responses: Any, read: Any, kind: str, operation: str
+    responses: StubResponses, read: ResourceReader, kind: str, operation: str
 ) -> None:
     responses.add_error(f"apigateway:{operation}", "AccessDeniedException", status=403)
     result = read(kind, "a1|r1|GET" if kind == METHOD else "x", PARENT)
@@ -79,12 +84,12 @@ def test_a_denied_call_names_the_http_method_permission(
     assert result.action == "apigateway:GET"
 
 
-def test_throttling_is_not_deletion(responses: Any, read: Any) -> None:
+def test_throttling_is_not_deletion(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("apigateway:GetStage", "TooManyRequestsException", status=429)
     assert isinstance(read(STAGE, "prod", PARENT), ReadFailure)
 
 
-def test_stage_settings_have_cloudformation_names(responses: Any, read: Any) -> None:
+def test_stage_settings_have_cloudformation_names(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetStage"] = {
         "stageName": "prod",
         "accessLogSettings": {"destinationArn": "arn:logs", "format": "$context"},
@@ -98,7 +103,7 @@ def test_stage_settings_have_cloudformation_names(responses: Any, read: Any) -> 
     assert "MethodSettings" not in result
 
 
-def test_reads_only_declared_method_settings(responses: Any, read: Any) -> None:
+def test_reads_only_declared_method_settings(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetStage"] = {
         "methodSettings": {
             "*/*": {"metricsEnabled": True, "loggingLevel": "INFO"},
@@ -121,7 +126,7 @@ def test_reads_only_declared_method_settings(responses: Any, read: Any) -> None:
     ]
 
 
-def test_a_method_is_named_by_its_composite_id(responses: Any, read: Any) -> None:
+def test_a_method_is_named_by_its_composite_id(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetMethod"] = {
         "httpMethod": "GET",
         "authorizationType": "NONE",
@@ -142,12 +147,14 @@ def test_a_method_is_named_by_its_composite_id(responses: Any, read: Any) -> Non
 
 
 @pytest.mark.parametrize("kind", ["CUSTOM", "COGNITO_USER_POOLS"])
-def test_an_authorized_method_names_its_authorizer(responses: Any, read: Any, kind: str) -> None:
+def test_an_authorized_method_names_its_authorizer(
+    responses: StubResponses, read: ResourceReader, kind: str
+) -> None:
     responses["apigateway:GetMethod"] = {"authorizationType": kind, "authorizerId": "auth"}
     assert get_properties(read(METHOD, "a1|r1|GET"))["AuthorizerId"] == "auth"
 
 
-def test_malformed_method_id_is_unsupported(responses: Any, read: Any) -> None:
+def test_malformed_method_id_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
     assert isinstance(read(METHOD, "a1-r1-GET"), UnsupportedResource)
     assert responses.calls == []
 
@@ -165,7 +172,7 @@ METHOD_RESPONSES = {
 }
 
 
-def test_uncaptured_method_uses_template_format(responses: Any, read: Any) -> None:
+def test_uncaptured_method_uses_template_format(responses: StubResponses, read: ResourceReader) -> None:
     responses["apigateway:GetMethod"] = {
         "methodIntegration": INTEGRATION,
         "methodResponses": METHOD_RESPONSES,

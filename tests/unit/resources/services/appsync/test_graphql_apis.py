@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 API = "AWS::AppSync::GraphQLApi"
 SOURCE = "AWS::AppSync::DataSource"
@@ -15,7 +16,7 @@ KEY = "AWS::AppSync::ApiKey"
 
 
 @pytest.fixture
-def api(responses: Any) -> Any:
+def api(responses: StubResponses) -> Any:
     responses["appsync:GetGraphqlApi"] = {
         "graphqlApi": {
             "name": "shop",
@@ -28,7 +29,7 @@ def api(responses: Any) -> Any:
     return responses
 
 
-def test_preserves_environment_variable_names(api: Any, read: Any) -> None:
+def test_preserves_environment_variable_names(api: Any, read: ResourceReader) -> None:
     assert read(API, "api-1") == LiveResource(
         {
             "Name": "shop",
@@ -42,15 +43,17 @@ def test_preserves_environment_variable_names(api: Any, read: Any) -> None:
     )
 
 
-def test_only_main_call_proves_deletion(api: Any, read: Any) -> None:
+def test_only_main_call_proves_deletion(api: Any, read: ResourceReader) -> None:
     api.add_error("appsync:GetGraphqlApiEnvironmentVariables", "NotFoundException", status=404)
-    assert "EnvironmentVariables" not in read(API, "api-1").properties
+    assert "EnvironmentVariables" not in assert_live(read(API, "api-1"))
 
     api.add_error("appsync:GetGraphqlApi", "NotFoundException", status=404)
     assert read(API, "api-1") == DeletedResource()
 
 
-def test_data_source_has_string_ttls_and_no_empty_blocks(responses: Any, read: Any) -> None:
+def test_data_source_has_string_ttls_and_no_empty_blocks(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     dynamodb = {"tableName": "t", "deltaSyncConfig": {"baseTableTTL": 60, "deltaSyncTableName": "d"}}
     responses["appsync:GetDataSource"] = {
         "dataSource": {
@@ -76,14 +79,14 @@ def test_data_source_has_string_ttls_and_no_empty_blocks(responses: Any, read: A
     assert responses.get_requests("appsync:GetDataSource") == [{"apiId": "api-1", "name": "table"}]
 
 
-def read_resolver(responses: Any, read: Any, **fields: Any) -> Any:
+def read_resolver(responses: StubResponses, read: ResourceReader, **fields: Any) -> Any:
     responses["appsync:GetResolver"] = {"resolver": {"typeName": "Query", "fieldName": "item", **fields}}
-    result = dict(read(RESOLVER, "api-1|Query|item").properties)
+    result = dict(assert_live(read(RESOLVER, "api-1|Query|item")))
     assert [result.pop(name) for name in ("ApiId", "TypeName", "FieldName")] == ["api-1", "Query", "item"]
     return result
 
 
-def test_a_resolver_has_mapping_templates_or_code(responses: Any, read: Any) -> None:
+def test_a_resolver_has_mapping_templates_or_code(responses: StubResponses, read: ResourceReader) -> None:
     unit = {"kind": "UNIT", "dataSourceName": "table", "pipelineConfig": {"functions": ["f"]}}
     assert read_resolver(responses, read, requestMappingTemplate="{}", cachingConfig={}, **unit) == {
         "Kind": "UNIT",
@@ -101,13 +104,15 @@ def test_a_resolver_has_mapping_templates_or_code(responses: Any, read: Any) -> 
     }
 
 
-def test_a_pipeline_resolver_has_functions_and_no_data_source(responses: Any, read: Any) -> None:
+def test_a_pipeline_resolver_has_functions_and_no_data_source(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     result = read_resolver(responses, read, kind="PIPELINE", dataSourceName="table")
     assert result["PipelineConfig"] == {"Functions": []}
     assert "DataSourceName" not in result
 
 
-def test_api_key_lookup_paginates(responses: Any, read: Any) -> None:
+def test_api_key_lookup_paginates(responses: StubResponses, read: ResourceReader) -> None:
     responses["appsync:ListApiKeys"] = [
         {"apiKeys": [{"id": "da2-other"}], "nextToken": "more"},
         {"apiKeys": [{"id": "da2-mine", "expires": 1700000000}]},
@@ -117,7 +122,7 @@ def test_api_key_lookup_paginates(responses: Any, read: Any) -> None:
     )
 
 
-def test_unlisted_api_key_is_deleted(responses: Any, read: Any) -> None:
+def test_unlisted_api_key_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses["appsync:ListApiKeys"] = {"apiKeys": [{"id": "da2-other"}]}
 
     assert read(KEY, "api-1|da2-mine") == DeletedResource()
@@ -132,7 +137,7 @@ def test_unlisted_api_key_is_deleted(responses: Any, read: Any) -> None:
     ],
 )
 def test_not_found_is_deleted_and_denied_is_unreadable(
-    responses: Any, read: Any, kind: str, physical_id: str, operation: str
+    responses: StubResponses, read: ResourceReader, kind: str, physical_id: str, operation: str
 ) -> None:
     responses.add_error(f"appsync:{operation}", "NotFoundException", status=404)
     assert read(kind, physical_id) == DeletedResource()

@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 
 @pytest.fixture
-def group(responses: Any) -> Any:
+def group(responses: StubResponses) -> Any:
     responses["autoscaling:DescribeAutoScalingGroups"] = {
         "AutoScalingGroups": [
             {"AutoScalingGroupName": "g", "MinSize": 1, "MaxSize": 3, "DefaultCooldown": 300}
@@ -22,13 +23,13 @@ def group(responses: Any) -> Any:
     return responses
 
 
-def get_properties(read: Any) -> Any:
+def get_properties(read: ResourceReader) -> Any:
     result = read("AWS::AutoScaling::AutoScalingGroup", "g")
     assert isinstance(result, LiveResource)
     return result.properties
 
 
-def test_a_plain_group_has_placeholders(group: Any, read: Any) -> None:
+def test_a_plain_group_has_placeholders(group: Any, read: ResourceReader) -> None:
     assert get_properties(read) == {
         "AutoScalingGroupName": "g",
         "MinSize": 1,
@@ -50,7 +51,7 @@ def test_a_plain_group_has_placeholders(group: Any, read: Any) -> None:
     }
 
 
-def test_converts_subnets_metrics_and_tags(group: Any, read: Any) -> None:
+def test_converts_subnets_metrics_and_tags(group: Any, read: ResourceReader) -> None:
     group["autoscaling:DescribeAutoScalingGroups"]["AutoScalingGroups"][0].update(
         VPCZoneIdentifier="subnet-2, subnet-1",
         EnabledMetrics=[
@@ -68,7 +69,7 @@ def test_converts_subnets_metrics_and_tags(group: Any, read: Any) -> None:
     assert result["Tags"] == [{"Key": "team", "Value": "a"}]
 
 
-def test_reads_propagate_at_launch_only_if_declared(group: Any, read: Any) -> None:
+def test_reads_propagate_at_launch_only_if_declared(group: Any, read: ResourceReader) -> None:
     tag, other = {"Key": "team", "Value": "a"}, {"Key": "by-hand", "Value": "b"}
     group["autoscaling:DescribeAutoScalingGroups"]["AutoScalingGroups"][0]["Tags"] = [
         {**item, "PropagateAtLaunch": False} for item in (tag, other)
@@ -78,7 +79,7 @@ def test_reads_propagate_at_launch_only_if_declared(group: Any, read: Any) -> No
     assert result.properties["Tags"] == [other, {**tag, "PropagateAtLaunch": False}]
 
 
-def test_sorts_hooks_by_name(group: Any, read: Any) -> None:
+def test_sorts_hooks_by_name(group: Any, read: ResourceReader) -> None:
     group["autoscaling:DescribeLifecycleHooks"] = {
         "LifecycleHooks": [
             {"LifecycleHookName": "b", "AutoScalingGroupName": "g", "GlobalTimeout": 1},
@@ -91,7 +92,7 @@ def test_sorts_hooks_by_name(group: Any, read: Any) -> None:
     ]
 
 
-def test_traffic_sources_exclude_load_balancers(group: Any, read: Any) -> None:
+def test_traffic_sources_exclude_load_balancers(group: Any, read: ResourceReader) -> None:
     sources = [
         {"Identifier": "z", "Type": "vpc-lattice", "State": "InService"},
         {"Identifier": "lb", "Type": "elb"},
@@ -102,7 +103,9 @@ def test_traffic_sources_exclude_load_balancers(group: Any, read: Any) -> None:
     assert get_properties(read)["TrafficSources"] == [{"Identifier": "z", "Type": "vpc-lattice"}]
 
 
-def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any, read: Any) -> None:
+def test_traffic_sources_and_notifications_are_read_to_the_last_page(
+    group: Any, read: ResourceReader
+) -> None:
     group["autoscaling:DescribeTrafficSources"] = [
         {"TrafficSources": [{"Identifier": "b"}], "NextToken": "next"},
         {"TrafficSources": [{"Identifier": "a"}]},
@@ -122,7 +125,7 @@ def test_traffic_sources_and_notifications_are_read_to_the_last_page(group: Any,
     [("AutoScalingGroup name not found - g", True), ("1 validation error detected", False)],
 )
 def test_validation_error_message_decides_deletion(
-    group: Any, read: Any, message: str, is_deleted: bool
+    group: Any, read: ResourceReader, message: str, is_deleted: bool
 ) -> None:
     group.add_error("autoscaling:DescribeAutoScalingGroups", "ValidationError")
     group["autoscaling:DescribeAutoScalingGroups"].response["Error"]["Message"] = message

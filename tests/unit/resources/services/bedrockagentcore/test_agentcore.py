@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 RUNTIME = "AWS::BedrockAgentCore::Runtime"
 EVALUATOR = "AWS::BedrockAgentCore::Evaluator"
@@ -15,7 +16,7 @@ SERVICE = "bedrock-agentcore-control"
 
 
 @pytest.fixture
-def agentcore(responses: Any) -> Any:
+def agentcore(responses: StubResponses) -> Any:
     responses[f"{SERVICE}:GetAgentRuntime"] = {
         "agentRuntimeName": "agent",
         "roleArn": "arn:role",
@@ -34,7 +35,7 @@ def agentcore(responses: Any) -> Any:
     return responses
 
 
-def test_preserves_environment_variable_names(agentcore: Any, read: Any) -> None:
+def test_preserves_environment_variable_names(agentcore: Any, read: ResourceReader) -> None:
     assert read(RUNTIME, "agent-1") == LiveResource(
         {
             "AgentRuntimeName": "agent",
@@ -47,7 +48,7 @@ def test_preserves_environment_variable_names(agentcore: Any, read: Any) -> None
     )
 
 
-def test_preserves_model_request_field_names(agentcore: Any, read: Any) -> None:
+def test_preserves_model_request_field_names(agentcore: Any, read: ResourceReader) -> None:
     result = {"AdditionalModelRequestFields": {"topK": 5}}
     assert read(EVALUATOR, EVALUATOR_ARN) == LiveResource(
         {
@@ -66,7 +67,7 @@ def test_preserves_model_request_field_names(agentcore: Any, read: Any) -> None:
     [(RUNTIME, "agent-1", "GetAgentRuntime"), (EVALUATOR, EVALUATOR_ARN, "GetEvaluator")],
 )
 def test_not_found_is_deleted_and_denied_is_unreadable(
-    agentcore: Any, read: Any, kind: str, physical_id: str, operation: str
+    agentcore: Any, read: ResourceReader, kind: str, physical_id: str, operation: str
 ) -> None:
     agentcore.add_error(f"{SERVICE}:{operation}", "ResourceNotFoundException", status=404)
     assert read(kind, physical_id) == DeletedResource()
@@ -77,7 +78,7 @@ def test_not_found_is_deleted_and_denied_is_unreadable(
     assert result.action == f"bedrock-agentcore:{operation}"
 
 
-def test_denied_tags_of_an_evaluator_name_the_permission(agentcore: Any, read: Any) -> None:
+def test_denied_tags_of_an_evaluator_name_the_permission(agentcore: Any, read: ResourceReader) -> None:
     agentcore.add_error(f"{SERVICE}:ListTagsForResource", "AccessDeniedException", status=403)
 
     result = read(EVALUATOR, EVALUATOR_ARN)
@@ -86,6 +87,8 @@ def test_denied_tags_of_an_evaluator_name_the_permission(agentcore: Any, read: A
 
 
 @pytest.mark.parametrize("kind", ["Browser", "CodeInterpreter"])
-def test_types_without_schema_have_no_properties(responses: Any, read: Any, kind: str) -> None:
+def test_types_without_schema_have_no_properties(
+    responses: StubResponses, read: ResourceReader, kind: str
+) -> None:
     assert read(f"AWS::BedrockAgentCore::{kind}", "x-1") == LiveResource({})
     assert responses.calls == []

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ID = "E1EXAMPLE"
 ARN = f"arn:aws:cloudfront::111122223333:distribution/{ID}"
@@ -17,7 +18,7 @@ def wrap_items(*items: Any) -> dict[str, Any]:
 
 
 @pytest.fixture
-def distribution(responses: Any) -> Any:
+def distribution(responses: StubResponses) -> Any:
     responses["cloudfront:GetDistributionConfig"] = {
         "DistributionConfig": {"CallerReference": "r", "Comment": "c"}
     }
@@ -26,18 +27,18 @@ def distribution(responses: Any) -> Any:
     return responses
 
 
-def read_config(distribution: Any, read: Any, **config: Any) -> Any:
+def read_config(distribution: Any, read: ResourceReader, **config: Any) -> Any:
     distribution["cloudfront:GetDistributionConfig"] = {"DistributionConfig": config}
     result = read("AWS::CloudFront::Distribution", ID)
     assert isinstance(result, LiveResource)
     return result.properties["DistributionConfig"]
 
 
-def test_omits_caller_reference(distribution: Any, read: Any) -> None:
+def test_omits_caller_reference(distribution: Any, read: ResourceReader) -> None:
     assert read("AWS::CloudFront::Distribution", ID) == LiveResource({"DistributionConfig": {"Comment": "c"}})
 
 
-def test_top_level_wrappers_and_names(distribution: Any, read: Any) -> None:
+def test_top_level_wrappers_and_names(distribution: Any, read: ResourceReader) -> None:
     result = read_config(
         distribution,
         read,
@@ -64,7 +65,7 @@ def test_top_level_wrappers_and_names(distribution: Any, read: Any) -> None:
     }
 
 
-def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: Any) -> None:
+def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: ResourceReader) -> None:
     behavior = {
         "AllowedMethods": {
             **wrap_items("GET", "HEAD", "OPTIONS"),
@@ -96,7 +97,9 @@ def test_moves_cached_methods_out_of_allowed_methods(distribution: Any, read: An
     assert result == {"DefaultCacheBehavior": expected, "CacheBehaviors": [expected]}
 
 
-def test_origins_have_cloudformation_names_and_groups_stay_wrapped(distribution: Any, read: Any) -> None:
+def test_origins_have_cloudformation_names_and_groups_stay_wrapped(
+    distribution: Any, read: ResourceReader
+) -> None:
     origin = {
         "Id": "web",
         "CustomHeaders": wrap_items({"HeaderName": "x", "HeaderValue": "1"}),
@@ -116,7 +119,7 @@ def test_origins_have_cloudformation_names_and_groups_stay_wrapped(distribution:
     }
 
 
-def test_omits_only_cdk_tags(distribution: Any, read: Any) -> None:
+def test_omits_only_cdk_tags(distribution: Any, read: ResourceReader) -> None:
     tags = [{"Key": "z", "Value": "1"}, {"Key": "aws:cdk:path", "Value": "p"}, {"Key": "a"}]
     distribution["cloudfront:ListTagsForResource"] = {"Tags": {"Items": tags}}
 
@@ -127,7 +130,7 @@ def test_omits_only_cdk_tags(distribution: Any, read: Any) -> None:
     assert distribution.get_requests("cloudfront:ListTagsForResource") == [{"Resource": ARN}]
 
 
-def test_only_main_call_proves_deletion(distribution: Any, read: Any) -> None:
+def test_only_main_call_proves_deletion(distribution: Any, read: ResourceReader) -> None:
     distribution.add_error("cloudfront:GetDistribution", "NoSuchDistribution", status=404)
     assert read("AWS::CloudFront::Distribution", ID) == LiveResource({"DistributionConfig": {"Comment": "c"}})
 
@@ -135,7 +138,7 @@ def test_only_main_call_proves_deletion(distribution: Any, read: Any) -> None:
     assert read("AWS::CloudFront::Distribution", ID) == DeletedResource()
 
 
-def test_response_without_config_is_unreadable(distribution: Any, read: Any) -> None:
+def test_response_without_config_is_unreadable(distribution: Any, read: ResourceReader) -> None:
     distribution["cloudfront:GetDistributionConfig"] = {}
 
     result = read("AWS::CloudFront::Distribution", ID)
@@ -144,7 +147,9 @@ def test_response_without_config_is_unreadable(distribution: Any, read: Any) -> 
     assert result.empty_response
 
 
-def test_an_origin_access_identity_has_its_comment_only(responses: Any, read: Any) -> None:
+def test_an_origin_access_identity_has_its_comment_only(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     config = {"CallerReference": "r", "Comment": "c"}
     responses["cloudfront:GetCloudFrontOriginAccessIdentity"] = {
         "CloudFrontOriginAccessIdentity": {"Id": "E1", "CloudFrontOriginAccessIdentityConfig": config}
@@ -154,7 +159,7 @@ def test_an_origin_access_identity_has_its_comment_only(responses: Any, read: An
     )
 
 
-def test_origin_access_control_has_all_fields(responses: Any, read: Any) -> None:
+def test_origin_access_control_has_all_fields(responses: StubResponses, read: ResourceReader) -> None:
     config = {"Name": "n", "SigningBehavior": "always"}
     responses["cloudfront:GetOriginAccessControl"] = {
         "OriginAccessControl": {"Id": "E1", "OriginAccessControlConfig": config}

@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 NAME = "errors"
 ALARM = "AWS::CloudWatch::Alarm"
 
 
 @pytest.fixture
-def alarm(responses: Any) -> Any:
+def alarm(responses: StubResponses) -> Any:
     responses["cloudwatch:DescribeAlarms"] = {
         "MetricAlarms": [
             {"AlarmName": NAME, "AlarmArn": "arn:alarm", "Threshold": 1.5, "StateValue": "ALARM"}
@@ -28,7 +29,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: Any) -> None:
+def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: ResourceReader) -> None:
     assert get_properties(read(ALARM, NAME)) == {
         "AlarmName": NAME,
         "AlarmDescription": "",
@@ -48,29 +49,29 @@ def test_a_plain_alarm_has_placeholders_and_no_state(alarm: Any, read: Any) -> N
     }
 
 
-def test_requests_only_metric_alarms(alarm: Any, read: Any) -> None:
+def test_requests_only_metric_alarms(alarm: Any, read: ResourceReader) -> None:
     read(ALARM, NAME)
     assert alarm.get_requests("cloudwatch:DescribeAlarms") == [
         {"AlarmNames": [NAME], "AlarmTypes": ["MetricAlarm"]}
     ]
 
 
-def test_unlisted_alarm_is_deleted(responses: Any, read: Any) -> None:
+def test_unlisted_alarm_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses["cloudwatch:DescribeAlarms"] = {"MetricAlarms": []}
     assert read(ALARM, NAME) == DeletedResource()
 
 
-def test_response_without_list_is_unreadable(responses: Any, read: Any) -> None:
+def test_response_without_list_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
     responses["cloudwatch:DescribeAlarms"] = {}
     assert isinstance(read(ALARM, NAME), ReadFailure)
 
 
 @pytest.mark.parametrize("code", ["ResourceNotFoundException", "ResourceNotFound"])
-def test_tags_that_are_not_found_are_left_out(alarm: Any, read: Any, code: str) -> None:
+def test_tags_that_are_not_found_are_left_out(alarm: Any, read: ResourceReader, code: str) -> None:
     alarm.add_error("cloudwatch:ListTagsForResource", code)
     assert "Tags" not in get_properties(read(ALARM, NAME))
 
 
-def test_throttled_tag_call_is_unreadable(alarm: Any, read: Any) -> None:
+def test_throttled_tag_call_is_unreadable(alarm: Any, read: ResourceReader) -> None:
     alarm.add_error("cloudwatch:ListTagsForResource", "Throttling")
     assert isinstance(read(ALARM, NAME), ReadFailure)

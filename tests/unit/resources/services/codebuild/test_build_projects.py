@@ -7,16 +7,17 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 PROJECT = "AWS::CodeBuild::Project"
 
 
-def read_project(responses: Any, read: Any, **fields: Any) -> Any:
+def read_project(responses: StubResponses, read: ResourceReader, **fields: Any) -> Any:
     responses["codebuild:BatchGetProjects"] = {"projects": [{"name": "build", **fields}]}
-    return read(PROJECT, "build").properties
+    return assert_live(read(PROJECT, "build"))
 
 
-def test_unconfigured_project_has_empty_values(responses: Any, read: Any) -> None:
+def test_unconfigured_project_has_empty_values(responses: StubResponses, read: ResourceReader) -> None:
     assert read_project(responses, read) == {
         "Name": "build",
         "Description": "",
@@ -40,7 +41,9 @@ def test_unconfigured_project_has_empty_values(responses: Any, read: Any) -> Non
     }
 
 
-def test_a_source_has_cloudformation_spelling_and_no_credentials(responses: Any, read: Any) -> None:
+def test_a_source_has_cloudformation_spelling_and_no_credentials(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     source = {
         "type": "GITHUB",
         "buildspec": "version: 0.2",
@@ -54,7 +57,7 @@ def test_a_source_has_cloudformation_spelling_and_no_credentials(responses: Any,
     }
 
 
-def test_environment_omits_status_fields(responses: Any, read: Any) -> None:
+def test_environment_omits_status_fields(responses: StubResponses, read: ResourceReader) -> None:
     environment = {
         "image": "aws/codebuild/standard:7.0",
         "environmentVariables": [{"name": "STAGE", "value": "prod", "type": "PLAINTEXT"}],
@@ -67,7 +70,7 @@ def test_environment_omits_status_fields(responses: Any, read: Any) -> None:
     }
 
 
-def test_vpc_config_requires_vpc_id(responses: Any, read: Any) -> None:
+def test_vpc_config_requires_vpc_id(responses: StubResponses, read: ResourceReader) -> None:
     assert read_project(responses, read, vpcConfig={"subnets": ["subnet-1"]})["VpcConfig"] == {}
 
     inside = {"vpcId": "vpc-1", "subnets": ["subnet-1"]}
@@ -75,14 +78,14 @@ def test_vpc_config_requires_vpc_id(responses: Any, read: Any) -> None:
     assert result == {"VpcId": "vpc-1", "Subnets": ["subnet-1"], "SecurityGroupIds": []}
 
 
-def test_unlisted_project_is_deleted(responses: Any, read: Any) -> None:
+def test_unlisted_project_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses["codebuild:BatchGetProjects"] = {"projects": [], "projectsNotFound": ["build"]}
 
     assert read(PROJECT, "build") == DeletedResource()
 
 
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_failed_read_is_not_deletion(responses: Any, read: Any, code: str) -> None:
+def test_failed_read_is_not_deletion(responses: StubResponses, read: ResourceReader, code: str) -> None:
     responses.add_error("codebuild:BatchGetProjects", code)
 
     result = read(PROJECT, "build")
@@ -91,7 +94,7 @@ def test_failed_read_is_not_deletion(responses: Any, read: Any, code: str) -> No
     assert result.code == code
 
 
-def test_reads_webhook_and_visibility(responses: Any, read: Any) -> None:
+def test_reads_webhook_and_visibility(responses: StubResponses, read: ResourceReader) -> None:
     event = {"type": "EVENT", "pattern": "PUSH", "excludeMatchedPattern": False}
     webhook = {"url": "https://example.com", "buildType": "BUILD", "filterGroups": [[event]]}
     result = read_project(responses, read, webhook=webhook, projectVisibility="PUBLIC_READ")
@@ -103,7 +106,7 @@ def test_reads_webhook_and_visibility(responses: Any, read: Any) -> None:
     }
 
 
-def test_reads_registry_credential(responses: Any, read: Any) -> None:
+def test_reads_registry_credential(responses: StubResponses, read: ResourceReader) -> None:
     credential = {"credential": "registry", "credentialProvider": "SECRETS_MANAGER"}
     result = read_project(responses, read, environment={"registryCredential": credential})
     assert result["Environment"]["RegistryCredential"] == {

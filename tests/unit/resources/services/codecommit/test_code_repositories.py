@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 REPOSITORY = "AWS::CodeCommit::Repository"
 
 
 @pytest.fixture
-def repository(responses: Any) -> Any:
+def repository(responses: StubResponses) -> Any:
     responses["codecommit:GetRepository"] = {
         "repositoryMetadata": {"repositoryName": "shop", "Arn": "arn:repo", "defaultBranch": "main"}
     }
@@ -20,7 +21,7 @@ def repository(responses: Any) -> Any:
     return responses
 
 
-def test_reads_repository(repository: Any, read: Any) -> None:
+def test_reads_repository(repository: Any, read: ResourceReader) -> None:
     assert read(REPOSITORY, "shop") == LiveResource(
         {
             "RepositoryName": "shop",
@@ -32,7 +33,7 @@ def test_reads_repository(repository: Any, read: Any) -> None:
     assert repository.get_requests("codecommit:ListTagsForResource") == [{"resourceArn": "arn:repo"}]
 
 
-def test_tags_not_found_is_not_deletion(repository: Any, read: Any) -> None:
+def test_tags_not_found_is_not_deletion(repository: Any, read: ResourceReader) -> None:
     repository.add_error("codecommit:ListTagsForResource", "RepositoryDoesNotExistException")
 
     result = read(REPOSITORY, "shop")

@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ID = "eu-central-1_AbCdEfGhI"
 POOL = "AWS::Cognito::UserPool"
 
 
 @pytest.fixture
-def pool(responses: Any) -> Any:
+def pool(responses: StubResponses) -> Any:
     responses["cognito-idp:DescribeUserPool"] = {"UserPool": {"Id": ID, "Name": "customers"}}
     responses["cognito-idp:GetUserPoolMfaConfig"] = {}
     return responses
@@ -24,7 +25,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_a_plain_pool_has_the_defaults_of_the_service(pool: Any, read: Any) -> None:
+def test_a_plain_pool_has_the_defaults_of_the_service(pool: Any, read: ResourceReader) -> None:
     result = get_properties(read(POOL, ID))
     configured = {name: value for name, value in result.items() if value not in ("", [], {})}
     assert configured == {
@@ -38,7 +39,7 @@ def test_a_plain_pool_has_the_defaults_of_the_service(pool: Any, read: Any) -> N
     assert "Schema" not in result
 
 
-def test_converts_schema_and_tags(pool: Any, read: Any) -> None:
+def test_converts_schema_and_tags(pool: Any, read: ResourceReader) -> None:
     schema = [{"Name": "email", "Required": True, "AttributeDataType": "String"}]
     pool["cognito-idp:DescribeUserPool"]["UserPool"].update(
         SchemaAttributes=schema, UserPoolTags={"team": "web", "aws:x": "y"}
@@ -48,7 +49,7 @@ def test_converts_schema_and_tags(pool: Any, read: Any) -> None:
     assert result["UserPoolTags"] == {"team": "web"}
 
 
-def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: Any) -> None:
+def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: ResourceReader) -> None:
     pool["cognito-idp:GetUserPoolMfaConfig"] = {
         "EmailMfaConfiguration": {"Message": "code", "Subject": "hello"},
         "SoftwareTokenMfaConfiguration": {"Enabled": True},
@@ -63,20 +64,22 @@ def test_second_factors_are_listed_in_a_fixed_order(pool: Any, read: Any) -> Non
     assert result["WebAuthnUserVerification"] == "required"
 
 
-def test_omits_disabled_software_token_factor(pool: Any, read: Any) -> None:
+def test_omits_disabled_software_token_factor(pool: Any, read: ResourceReader) -> None:
     pool["cognito-idp:GetUserPoolMfaConfig"] = {"SoftwareTokenMfaConfiguration": {"Enabled": False}}
     assert get_properties(read(POOL, ID))["EnabledMfas"] == []
 
 
 @pytest.mark.parametrize("operation", ["DescribeUserPool", "GetUserPoolMfaConfig"])
 @pytest.mark.parametrize("code", ["AccessDeniedException", "NotAuthorizedException"])
-def test_a_denied_call_leaves_the_pool_unreadable(pool: Any, read: Any, operation: str, code: str) -> None:
+def test_a_denied_call_leaves_the_pool_unreadable(
+    pool: Any, read: ResourceReader, operation: str, code: str
+) -> None:
     pool.add_error(f"cognito-idp:{operation}", code)
     result = read(POOL, ID)
     assert isinstance(result, ReadFailure)
     assert result.operation == f"cognito-idp:{operation}"
 
 
-def test_throttled_mfa_call_is_unreadable(pool: Any, read: Any) -> None:
+def test_throttled_mfa_call_is_unreadable(pool: Any, read: ResourceReader) -> None:
     pool.add_error("cognito-idp:GetUserPoolMfaConfig", "TooManyRequestsException")
     assert isinstance(read(POOL, ID), ReadFailure)

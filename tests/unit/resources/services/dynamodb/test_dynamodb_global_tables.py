@@ -8,6 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
@@ -18,7 +19,7 @@ REMOTE_REGION = "eu-west-1"
 
 
 @pytest.fixture
-def table(responses: Any) -> Any:
+def table(responses: StubResponses) -> Any:
     """Stub a table with a local and a remote replica. The stubs distinguish regions only by ARN."""
     replicas = [{"RegionName": LOCAL_REGION}, {"RegionName": REMOTE_REGION, "KMSMasterKeyId": "alias/there"}]
     responses["dynamodb:DescribeTable"] = {
@@ -60,7 +61,9 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_on_demand_limits_are_divided_between_table_index_and_replica(table: Any, read: Any) -> None:
+def test_on_demand_limits_are_divided_between_table_index_and_replica(
+    table: Any, read: ResourceReader
+) -> None:
     assert get_properties(read(TABLE, NAME)) == {
         "TableName": NAME,
         "WriteOnDemandThroughputSettings": {"MaxWriteRequestUnits": 6},
@@ -105,7 +108,7 @@ def build_replica_template(region: str, **settings: Any) -> dict[str, Any]:
     ],
 )
 def test_reads_uncaptured_replica_setting_if_declared(
-    table: Any, read: Any, region: str, setting: str, response: dict[str, Any], value: Any
+    table: Any, read: ResourceReader, region: str, setting: str, response: dict[str, Any], value: Any
 ) -> None:
     table["dynamodb:DescribeTable"]["Table"] |= response
 
@@ -116,7 +119,7 @@ def test_reads_uncaptured_replica_setting_if_declared(
     ]
 
 
-def test_missing_declared_policy_reads_as_none(table: Any, read: Any) -> None:
+def test_missing_declared_policy_reads_as_none(table: Any, read: ResourceReader) -> None:
     policy: dict[str, Any] = {"PolicyDocument": {"Statement": []}}
     requested = build_replica_template(
         REMOTE_REGION, ResourcePolicy=policy, ReplicaStreamSpecification={"ResourcePolicy": policy}
@@ -133,7 +136,7 @@ def test_missing_declared_policy_reads_as_none(table: Any, read: Any) -> None:
     assert result["ReplicaStreamSpecification"] == {"ResourcePolicy": None}
 
 
-def test_reads_nested_fields_only_if_declared(table: Any, read: Any) -> None:
+def test_reads_nested_fields_only_if_declared(table: Any, read: ResourceReader) -> None:
     recovery = {"PointInTimeRecoveryStatus": "ENABLED", "RecoveryPeriodInDays": 7}
     table["dynamodb:DescribeContinuousBackups"] = {
         "ContinuousBackupsDescription": {
@@ -158,7 +161,7 @@ def test_reads_nested_fields_only_if_declared(table: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("region", [LOCAL_REGION, REMOTE_REGION])
-def test_reads_index_insights_only_if_declared(table: Any, read: Any, region: str) -> None:
+def test_reads_index_insights_only_if_declared(table: Any, read: ResourceReader, region: str) -> None:
     index = {"IndexName": "by-date", "ContributorInsightsSpecification": {"Enabled": True}}
     result = get_properties(
         read(TABLE, NAME, build_replica_template(region, GlobalSecondaryIndexes=[index]))
@@ -171,13 +174,13 @@ def test_reads_index_insights_only_if_declared(table: Any, read: Any, region: st
     assert [params.get("IndexName") for params in requested] == [None, None, "by-date"]
 
 
-def test_uncaptured_table_includes_local_replica(table: Any, read: Any) -> None:
+def test_uncaptured_table_includes_local_replica(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = [{"RegionName": REMOTE_REGION}]
     result = get_properties(read(TABLE, NAME, captured=False))["Replicas"]
     assert [replica["Region"] for replica in result] == [REMOTE_REGION, LOCAL_REGION]
 
 
-def test_remote_replica_not_found_is_not_deletion(table: Any, read: Any) -> None:
+def test_remote_replica_not_found_is_not_deletion(table: Any, read: ResourceReader) -> None:
     described = table["dynamodb:DescribeTable"]
     table["dynamodb:DescribeTable"] = [
         described,
@@ -188,12 +191,12 @@ def test_remote_replica_not_found_is_not_deletion(table: Any, read: Any) -> None
     )
 
 
-def test_table_without_replicas_has_local_replica(table: Any, read: Any) -> None:
+def test_table_without_replicas_has_local_replica(table: Any, read: ResourceReader) -> None:
     del table["dynamodb:DescribeTable"]["Table"]["Replicas"]
     assert [replica["Region"] for replica in get_properties(read(TABLE, NAME))["Replicas"]] == [LOCAL_REGION]
 
 
-def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read: Any) -> None:
+def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read: ResourceReader) -> None:
     result = get_properties(read(TABLE, NAME))
     assert result["WriteProvisionedThroughputSettings"] == {"WriteCapacityUnits": 8}
     assert result["GlobalSecondaryIndexes"] == [
@@ -204,7 +207,7 @@ def test_reads_fixed_capacity_without_auto_scaling(provisioned_table: Any, read:
     ]
 
 
-def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, read: Any) -> None:
+def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, read: ResourceReader) -> None:
     provisioned_table["application-autoscaling:DescribeScalableTargets"] = {
         "ScalableTargets": [{"MinCapacity": 0, "MaxCapacity": 9, "RoleARN": "x"}]
     }
@@ -237,24 +240,24 @@ def test_auto_scaling_settings_replace_current_capacity(provisioned_table: Any, 
     "operation",
     ["DescribeContributorInsights", "DescribeContinuousBackups", "DescribeKinesisStreamingDestination"],
 )
-def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
+def test_setting_not_found_is_unconfigured(table: Any, read: ResourceReader, operation: str) -> None:
     table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
     assert get_properties(read(TABLE, NAME))["TableName"] == NAME
 
 
-def test_remote_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
+def test_remote_tags_not_found_is_not_deletion(table: Any, read: ResourceReader) -> None:
     replica = [{"RegionName": REMOTE_REGION}]
     table["dynamodb:DescribeTable"]["Table"]["Replicas"] = replica
     table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     assert get_properties(read(TABLE, NAME))["Replicas"][0]["Tags"] == []
 
 
-def test_local_table_not_found_is_deleted(table: Any, read: Any) -> None:
+def test_local_table_not_found_is_deleted(table: Any, read: ResourceReader) -> None:
     table.add_error("dynamodb:DescribeTable", "ResourceNotFoundException")
     assert read(TABLE, NAME) == DeletedResource()
 
 
-def test_local_tags_not_found_is_unreadable(table: Any, read: Any) -> None:
+def test_local_tags_not_found_is_unreadable(table: Any, read: ResourceReader) -> None:
     table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     result = read(TABLE, NAME)
     assert isinstance(result, ReadFailure)
@@ -262,7 +265,9 @@ def test_local_tags_not_found_is_unreadable(table: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("operation", ["DescribeScalableTargets", "DescribeScalingPolicies"])
-def test_denied_auto_scaling_call_is_unreadable(provisioned_table: Any, read: Any, operation: str) -> None:
+def test_denied_auto_scaling_call_is_unreadable(
+    provisioned_table: Any, read: ResourceReader, operation: str
+) -> None:
     provisioned_table["application-autoscaling:DescribeScalableTargets"] = {
         "ScalableTargets": [{"MinCapacity": 0, "MaxCapacity": 9}]
     }
@@ -272,7 +277,7 @@ def test_denied_auto_scaling_call_is_unreadable(provisioned_table: Any, read: An
     assert result.action == f"application-autoscaling:{operation}"
 
 
-def test_reads_replica_stream_tags(table: Any, read: Any) -> None:
+def test_reads_replica_stream_tags(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeTable"]["Table"]["LatestStreamArn"] = f"{ARN}/stream/1"
     stream_tag = {"Key": "of", "Value": "the stream"}
     table["dynamodb:ListTagsOfResource"] = lambda params: {

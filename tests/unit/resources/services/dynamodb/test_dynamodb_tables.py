@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 NAME = "orders"
 ARN = f"arn:aws:dynamodb:eu-central-1:111122223333:table/{NAME}"
@@ -18,7 +19,7 @@ ALL = {"ProjectionType": "ALL"}
 
 
 @pytest.fixture
-def table(responses: Any) -> Any:
+def table(responses: StubResponses) -> Any:
     responses["dynamodb:DescribeTable"] = {
         "Table": {
             "TableName": NAME,
@@ -48,7 +49,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_reads_minimal_table(table: Any, read: Any) -> None:
+def test_reads_minimal_table(table: Any, read: ResourceReader) -> None:
     assert get_properties(read(TABLE, NAME)) == {
         "TableName": NAME,
         "KeySchema": KEY,
@@ -58,7 +59,7 @@ def test_reads_minimal_table(table: Any, read: Any) -> None:
     }
 
 
-def test_reads_settings_from_secondary_calls(table: Any, read: Any) -> None:
+def test_reads_settings_from_secondary_calls(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeContinuousBackups"] = {
         "ContinuousBackupsDescription": {
             "ContinuousBackupsStatus": "ENABLED",
@@ -95,7 +96,7 @@ def test_reads_settings_from_secondary_calls(table: Any, read: Any) -> None:
     assert result["ContributorInsightsSpecification"] == {"Enabled": True, "Mode": "THROTTLED_KEYS"}
 
 
-def test_disabled_settings_omit_details(table: Any, read: Any) -> None:
+def test_disabled_settings_omit_details(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeContinuousBackups"]["ContinuousBackupsDescription"][
         "PointInTimeRecoveryDescription"
     ] = {"PointInTimeRecoveryStatus": "DISABLED", "RecoveryPeriodInDays": 35}
@@ -114,7 +115,7 @@ def test_disabled_settings_omit_details(table: Any, read: Any) -> None:
     assert not {"StreamSpecification", "SSESpecification", "KinesisStreamSpecification"} & set(result)
 
 
-def test_encryption_and_streams_have_cloudformation_names(table: Any, read: Any) -> None:
+def test_encryption_and_streams_have_cloudformation_names(table: Any, read: ResourceReader) -> None:
     table["dynamodb:DescribeTable"]["Table"].update(
         BillingModeSummary={"BillingMode": "PAY_PER_REQUEST"},
         TableClassSummary={"TableClass": "STANDARD"},
@@ -156,13 +157,13 @@ def indexed_table(table: Any) -> Any:
 INDEX = {"IndexName": "by-date", "KeySchema": KEY, "Projection": ALL}
 
 
-def test_indexes_omit_status_fields(indexed_table: Any, read: Any) -> None:
+def test_indexes_omit_status_fields(indexed_table: Any, read: ResourceReader) -> None:
     result = get_properties(read(TABLE, NAME, {"TableName": NAME}))
     assert result["GlobalSecondaryIndexes"] == [INDEX]
     assert result["LocalSecondaryIndexes"] == [{"IndexName": "local", "KeySchema": KEY, "Projection": ALL}]
 
 
-def test_reads_throughput_only_if_declared(indexed_table: Any, read: Any) -> None:
+def test_reads_throughput_only_if_declared(indexed_table: Any, read: ResourceReader) -> None:
     declared = {"IndexName": "by-date", "ProvisionedThroughput": {"ReadCapacityUnits": 1}}
     result = get_properties(read(TABLE, NAME, {"GlobalSecondaryIndexes": [declared]}))
     assert result["GlobalSecondaryIndexes"] == [
@@ -171,7 +172,7 @@ def test_reads_throughput_only_if_declared(indexed_table: Any, read: Any) -> Non
     assert "WarmThroughput" not in result
 
 
-def test_a_warm_throughput_without_a_number_is_not_declared(indexed_table: Any, read: Any) -> None:
+def test_a_warm_throughput_without_a_number_is_not_declared(indexed_table: Any, read: ResourceReader) -> None:
     declared = {"IndexName": "by-date", "WarmThroughput": {}}
     template = {"GlobalSecondaryIndexes": [declared], "WarmThroughput": {"ReadUnitsPerSecond": 1}}
     result = get_properties(read(TABLE, NAME, template))
@@ -179,7 +180,7 @@ def test_a_warm_throughput_without_a_number_is_not_declared(indexed_table: Any, 
     assert result["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
 
 
-def test_without_a_template_every_throughput_is_read(indexed_table: Any, read: Any) -> None:
+def test_without_a_template_every_throughput_is_read(indexed_table: Any, read: ResourceReader) -> None:
     result = get_properties(read(TABLE, NAME))
     assert result["GlobalSecondaryIndexes"][0]["WarmThroughput"] == {
         "ReadUnitsPerSecond": 3,
@@ -188,7 +189,7 @@ def test_without_a_template_every_throughput_is_read(indexed_table: Any, read: A
     assert result["WarmThroughput"] == {"ReadUnitsPerSecond": 12000, "WriteUnitsPerSecond": 4000}
 
 
-def test_tags_are_read_to_the_last_page(table: Any, read: Any) -> None:
+def test_tags_are_read_to_the_last_page(table: Any, read: ResourceReader) -> None:
     table["dynamodb:ListTagsOfResource"] = [
         {"Tags": [{"Key": "b", "Value": "1"}], "NextToken": "more"},
         {"Tags": [{"Key": "a", "Value": "2"}, {"Key": "aws:x", "Value": "3"}]},
@@ -199,7 +200,7 @@ def test_tags_are_read_to_the_last_page(table: Any, read: Any) -> None:
     ]
 
 
-def test_tags_not_found_is_not_deletion(table: Any, read: Any) -> None:
+def test_tags_not_found_is_not_deletion(table: Any, read: ResourceReader) -> None:
     table.add_error("dynamodb:ListTagsOfResource", "ResourceNotFoundException")
     result = read(TABLE, NAME)
     assert isinstance(result, ReadFailure)
@@ -216,24 +217,24 @@ SUB_CALLS = [
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_throttled_secondary_call_is_unreadable(table: Any, read: Any, operation: str) -> None:
+def test_throttled_secondary_call_is_unreadable(table: Any, read: ResourceReader, operation: str) -> None:
     table.add_error(f"dynamodb:{operation}", "ThrottlingException")
     assert isinstance(read(TABLE, NAME), ReadFailure)
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_setting_not_found_is_unconfigured(table: Any, read: Any, operation: str) -> None:
+def test_setting_not_found_is_unconfigured(table: Any, read: ResourceReader, operation: str) -> None:
     table.add_error(f"dynamodb:{operation}", "ResourceNotFoundException")
     assert get_properties(read(TABLE, NAME))["TableName"] == NAME
 
 
 @pytest.mark.parametrize("operation", SUB_CALLS)
-def test_empty_secondary_response_omits_setting(table: Any, read: Any, operation: str) -> None:
+def test_empty_secondary_response_omits_setting(table: Any, read: ResourceReader, operation: str) -> None:
     table[f"dynamodb:{operation}"] = {}
     assert not any(name.endswith("Specification") for name in get_properties(read(TABLE, NAME)))
 
 
-def test_reads_stream_policy_only_if_declared(table: Any, read: Any) -> None:
+def test_reads_stream_policy_only_if_declared(table: Any, read: ResourceReader) -> None:
     view = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     policies = {ARN: '{"Statement": []}', f"{ARN}/stream/1": '{"Statement": [{"Effect": "Deny"}]}'}
     table["dynamodb:DescribeTable"]["Table"] |= {
@@ -251,7 +252,7 @@ def test_reads_stream_policy_only_if_declared(table: Any, read: Any) -> None:
     assert get_properties(read(TABLE, NAME, declared))["StreamSpecification"]["ResourcePolicy"] is None
 
 
-def test_reads_declared_index_insights(indexed_table: Any, read: Any) -> None:
+def test_reads_declared_index_insights(indexed_table: Any, read: ResourceReader) -> None:
     insights = {"Enabled": True, "Mode": "THROTTLED_KEYS"}
     indexed_table["dynamodb:DescribeContributorInsights"] = {
         "ContributorInsightsStatus": "ENABLED",
@@ -268,7 +269,7 @@ def test_reads_declared_index_insights(indexed_table: Any, read: Any) -> None:
     )
 
 
-def test_reads_stream_tags_only_if_declared(table: Any, read: Any) -> None:
+def test_reads_stream_tags_only_if_declared(table: Any, read: ResourceReader) -> None:
     view = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     tags = {ARN: [], f"{ARN}/stream/1": [{"Key": "team", "Value": "shop"}]}
     table["dynamodb:DescribeTable"]["Table"] |= {

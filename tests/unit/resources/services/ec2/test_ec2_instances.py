@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import UNKNOWN, DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ID = "i-0123456789abcdef0"
 
 
 @pytest.fixture
-def instance(responses: Any) -> Any:
+def instance(responses: StubResponses) -> Any:
     described = {
         "InstanceId": ID,
         "InstanceType": "t3.micro",
@@ -35,7 +36,7 @@ def get_description(instance: Any) -> Any:
     return instance["ec2:DescribeInstances"]["Reservations"][0]["Instances"][0]
 
 
-def test_reads_volumes_protection_and_credits(instance: Any, read: Any) -> None:
+def test_reads_volumes_protection_and_credits(instance: Any, read: ResourceReader) -> None:
     get_description(instance).update(
         Placement={"AvailabilityZone": "eu-central-1a", "Tenancy": "default"},
         IamInstanceProfile={"Arn": "arn:aws:iam::111122223333:instance-profile/web"},
@@ -65,7 +66,7 @@ def test_reads_volumes_protection_and_credits(instance: Any, read: Any) -> None:
     )
 
 
-def test_skips_volume_call_without_volumes(instance: Any, read: Any) -> None:
+def test_skips_volume_call_without_volumes(instance: Any, read: ResourceReader) -> None:
     get_description(instance)["BlockDeviceMappings"] = []
 
     result = read("AWS::EC2::Instance", ID)
@@ -76,13 +77,15 @@ def test_skips_volume_call_without_volumes(instance: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("state", ["shutting-down", "terminated"])
-def test_terminated_instance_is_deleted(instance: Any, read: Any, state: str) -> None:
+def test_terminated_instance_is_deleted(instance: Any, read: ResourceReader, state: str) -> None:
     get_description(instance)["State"] = {"Name": state}
 
     assert read("AWS::EC2::Instance", ID) == DeletedResource()
 
 
-def test_an_instance_type_without_credits_has_no_credit_specification(instance: Any, read: Any) -> None:
+def test_an_instance_type_without_credits_has_no_credit_specification(
+    instance: Any, read: ResourceReader
+) -> None:
     instance.add_error("ec2:DescribeInstanceCreditSpecifications", "InvalidParameterCombination")
 
     result = read("AWS::EC2::Instance", ID)
@@ -96,7 +99,7 @@ def test_an_instance_type_without_credits_has_no_credit_specification(instance: 
     ["DescribeVolumes", "DescribeInstanceAttribute", "DescribeInstanceCreditSpecifications"],
 )
 def test_a_denied_sub_call_is_unreadable_and_names_the_action(
-    instance: Any, read: Any, operation: str
+    instance: Any, read: ResourceReader, operation: str
 ) -> None:
     instance.add_error(f"ec2:{operation}", "UnauthorizedOperation", status=403)
 
@@ -106,7 +109,7 @@ def test_a_denied_sub_call_is_unreadable_and_names_the_action(
     assert result.action == f"ec2:{operation}"
 
 
-def test_reads_placement_and_options(instance: Any, read: Any) -> None:
+def test_reads_placement_and_options(instance: Any, read: ResourceReader) -> None:
     get_description(instance).update(
         Placement={"Affinity": "host", "HostId": "h-1", "GroupName": ""},
         CpuOptions={"CoreCount": 2, "ThreadsPerCore": 1},
@@ -114,7 +117,7 @@ def test_reads_placement_and_options(instance: Any, read: Any) -> None:
         HibernationOptions={"Configured": False},
         PrivateDnsNameOptions={"HostnameType": "ip-name", "EnableResourceNameDnsARecord": True},
     )
-    live = read("AWS::EC2::Instance", ID).properties
+    live = assert_live(read("AWS::EC2::Instance", ID))
 
     assert live["Affinity"] == "host" and live["HostId"] == "h-1"
     assert live["CpuOptions"] == {"CoreCount": 2, "ThreadsPerCore": 1}
@@ -135,7 +138,7 @@ def test_reads_placement_and_options(instance: Any, read: Any) -> None:
     ids=["auto-assigned", "none", "elastic-ip", "stopped"],
 )
 def test_infers_public_ip_setting_only_when_known(
-    instance: Any, read: Any, state: str, association: dict[str, str], public: Any
+    instance: Any, read: ResourceReader, state: str, association: dict[str, str], public: Any
 ) -> None:
     interface = {
         "Attachment": {"DeviceIndex": 0, "DeleteOnTermination": True},
@@ -146,13 +149,13 @@ def test_infers_public_ip_setting_only_when_known(
     }
     get_description(instance).update(State={"Name": state}, NetworkInterfaces=[interface])
 
-    (live,) = read("AWS::EC2::Instance", ID).properties["NetworkInterfaces"]
+    (live,) = assert_live(read("AWS::EC2::Instance", ID))["NetworkInterfaces"]
     assert live["AssociatePublicIpAddress"] is public
     assert (live["DeviceIndex"], live["GroupSet"]) == ("0", ["sg-1"])
     assert live["SecondaryPrivateIpAddressCount"] == 1
 
 
-def test_reads_extra_attributes_only_if_declared(instance: Any, read: Any) -> None:
+def test_reads_extra_attributes_only_if_declared(instance: Any, read: ResourceReader) -> None:
     attribute_responses = {
         "disableApiTermination": {"DisableApiTermination": {"Value": False}},
         "userData": {"UserData": {"Value": "ZWNobw=="}},
@@ -170,7 +173,7 @@ def test_reads_extra_attributes_only_if_declared(instance: Any, read: Any) -> No
         "InstanceInitiatedShutdownBehavior": "stop",
         "SsmAssociations": [{"DocumentName": "Patch"}],
     }
-    live = read("AWS::EC2::Instance", ID, declared).properties
+    live = assert_live(read("AWS::EC2::Instance", ID, declared))
     assert live["UserData"] == "ZWNobw=="
     assert live["InstanceInitiatedShutdownBehavior"] == "terminate"
     assert live["SsmAssociations"] == [

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 VPC = "vpc-0123456789abcdef0"
 TABLE = "rtb-0123456789abcdef0"
@@ -19,7 +20,7 @@ def stub_vpc_attribute(params: dict[str, Any]) -> dict[str, Any]:
     return {"EnableDnsSupport": {"Value": True}}
 
 
-def test_reads_vpc_dns_attributes_and_user_tags(responses: Any, read: Any) -> None:
+def test_reads_vpc_dns_attributes_and_user_tags(responses: StubResponses, read: ResourceReader) -> None:
     vpc = {"VpcId": VPC, "CidrBlock": "10.0.0.0/16", "InstanceTenancy": "default", "Tags": TAGS}
     responses["ec2:DescribeVpcs"] = {"Vpcs": [vpc]}
     responses["ec2:DescribeVpcAttribute"] = stub_vpc_attribute
@@ -35,14 +36,18 @@ def test_reads_vpc_dns_attributes_and_user_tags(responses: Any, read: Any) -> No
     )
 
 
-def test_a_vpc_deleted_between_two_calls_lacks_the_attribute_only(responses: Any, read: Any) -> None:
+def test_a_vpc_deleted_between_two_calls_lacks_the_attribute_only(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
     responses.add_error("ec2:DescribeVpcAttribute", "InvalidVpcID.NotFound")
 
     assert read("AWS::EC2::VPC", VPC) == LiveResource({"CidrBlock": "10.0.0.0/16"})
 
 
-def test_a_denied_vpc_attribute_is_unreadable_and_names_the_action(responses: Any, read: Any) -> None:
+def test_a_denied_vpc_attribute_is_unreadable_and_names_the_action(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeVpcs"] = {"Vpcs": [{"CidrBlock": "10.0.0.0/16"}]}
     responses.add_error("ec2:DescribeVpcAttribute", "UnauthorizedOperation", status=403)
 
@@ -52,7 +57,7 @@ def test_a_denied_vpc_attribute_is_unreadable_and_names_the_action(responses: An
     assert (result.operation, result.action) == ("ec2:DescribeVpcAttribute", "ec2:DescribeVpcAttribute")
 
 
-def test_a_throttled_read_is_unreadable(responses: Any, read: Any) -> None:
+def test_a_throttled_read_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("ec2:DescribeVpcs", "RequestLimitExceeded", status=503)
 
     result = read("AWS::EC2::VPC", VPC)
@@ -73,7 +78,7 @@ def test_a_throttled_read_is_unreadable(responses: Any, read: Any) -> None:
     ],
 )
 def test_only_exact_not_found_code_is_deletion(
-    responses: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, code: str
 ) -> None:
     responses.add_error(f"ec2:{operation}", code)
     assert read(resource_type, "x-1") == DeletedResource()
@@ -82,7 +87,9 @@ def test_only_exact_not_found_code_is_deletion(
     assert isinstance(read(resource_type, "x-1"), ReadFailure)
 
 
-def test_empty_list_is_deleted_and_missing_list_is_unreadable(responses: Any, read: Any) -> None:
+def test_empty_list_is_deleted_and_missing_list_is_unreadable(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeSubnets"] = {"Subnets": []}
     assert read("AWS::EC2::Subnet", "subnet-1") == DeletedResource()
 
@@ -92,7 +99,7 @@ def test_empty_list_is_deleted_and_missing_list_is_unreadable(responses: Any, re
     assert result.empty_response
 
 
-def test_subnet_omits_missing_fields(responses: Any, read: Any) -> None:
+def test_subnet_omits_missing_fields(responses: StubResponses, read: ResourceReader) -> None:
     responses["ec2:DescribeSubnets"] = {
         "Subnets": [{"VpcId": VPC, "MapPublicIpOnLaunch": False, "Tags": TAGS}]
     }
@@ -102,7 +109,7 @@ def test_subnet_omits_missing_fields(responses: Any, read: Any) -> None:
     )
 
 
-def test_an_internet_gateway_has_nothing_but_tags(responses: Any, read: Any) -> None:
+def test_an_internet_gateway_has_nothing_but_tags(responses: StubResponses, read: ResourceReader) -> None:
     responses["ec2:DescribeInternetGateways"] = {
         "InternetGateways": [{"OwnerId": "111122223333", "Tags": TAGS}]
     }
@@ -122,7 +129,7 @@ def test_an_internet_gateway_has_nothing_but_tags(responses: Any, read: Any) -> 
     ],
 )
 def test_detached_gateway_attachment_is_deleted(
-    responses: Any, read: Any, gateway: dict[str, Any], expected: Any
+    responses: StubResponses, read: ResourceReader, gateway: dict[str, Any], expected: Any
 ) -> None:
     responses["ec2:DescribeInternetGateways"] = {"InternetGateways": [gateway]}
 
@@ -130,13 +137,15 @@ def test_detached_gateway_attachment_is_deleted(
 
 
 @pytest.mark.parametrize("state", ["deleting", "deleted"])
-def test_nat_gateway_in_deleted_state_is_deleted(responses: Any, read: Any, state: str) -> None:
+def test_nat_gateway_in_deleted_state_is_deleted(
+    responses: StubResponses, read: ResourceReader, state: str
+) -> None:
     responses["ec2:DescribeNatGateways"] = {"NatGateways": [{"NatGatewayId": "nat-1", "State": state}]}
 
     assert read("AWS::EC2::NatGateway", "nat-1") == DeletedResource()
 
 
-def test_reads_primary_and_secondary_nat_addresses(responses: Any, read: Any) -> None:
+def test_reads_primary_and_secondary_nat_addresses(responses: StubResponses, read: ResourceReader) -> None:
     addresses = [{"AllocationId": "eipalloc-1", "PrivateIp": "10.0.0.4"}, {"AllocationId": "eipalloc-2"}]
     gateway = {
         "State": "available",
@@ -184,7 +193,11 @@ def build_route_table_response(*routes: dict[str, Any]) -> dict[str, Any]:
     ],
 )
 def test_a_route_has_its_destination_and_its_target(
-    responses: Any, read: Any, destination: str, route: dict[str, Any], expected: dict[str, Any]
+    responses: StubResponses,
+    read: ResourceReader,
+    destination: str,
+    route: dict[str, Any],
+    expected: dict[str, Any],
 ) -> None:
     responses["ec2:DescribeRouteTables"] = build_route_table_response(route)
 
@@ -193,7 +206,7 @@ def test_a_route_has_its_destination_and_its_target(
     )
 
 
-def test_normalized_route_keeps_template_cidr(responses: Any, read: Any) -> None:
+def test_normalized_route_keeps_template_cidr(responses: StubResponses, read: ResourceReader) -> None:
     responses["ec2:DescribeRouteTables"] = build_route_table_response(
         {"DestinationCidrBlock": "100.68.0.0/18", "NatGatewayId": "nat-1"}
     )
@@ -203,7 +216,7 @@ def test_normalized_route_keeps_template_cidr(responses: Any, read: Any) -> None
     )
 
 
-def test_unlisted_route_is_deleted(responses: Any, read: Any) -> None:
+def test_unlisted_route_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses["ec2:DescribeRouteTables"] = build_route_table_response()
     assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == DeletedResource()
 
@@ -211,12 +224,12 @@ def test_unlisted_route_is_deleted(responses: Any, read: Any) -> None:
     assert read("AWS::EC2::Route", f"{TABLE}|0.0.0.0/0") == DeletedResource()
 
 
-def test_route_id_without_destination_is_unsupported(responses: Any, read: Any) -> None:
+def test_route_id_without_destination_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
     assert isinstance(read("AWS::EC2::Route", TABLE), UnsupportedResource)
     assert responses.calls == []
 
 
-def test_a_subnet_association_is_found_by_its_own_id(responses: Any, read: Any) -> None:
+def test_a_subnet_association_is_found_by_its_own_id(responses: StubResponses, read: ResourceReader) -> None:
     association = {"RouteTableAssociationId": "rtbassoc-1", "RouteTableId": TABLE, "SubnetId": "subnet-1"}
     other = {"RouteTableAssociationId": "rtbassoc-2", "RouteTableId": TABLE, "SubnetId": "subnet-2"}
     responses["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [other, association]}]}
@@ -227,7 +240,9 @@ def test_a_subnet_association_is_found_by_its_own_id(responses: Any, read: Any) 
     assert read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-3") == DeletedResource()
 
 
-def test_a_regional_nat_gateway_shows_its_addresses_by_zone(responses: Any, read: Any) -> None:
+def test_a_regional_nat_gateway_shows_its_addresses_by_zone(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     gateway = {
         "State": "available",
         "VpcId": VPC,
@@ -239,7 +254,7 @@ def test_a_regional_nat_gateway_shows_its_addresses_by_zone(responses: Any, read
     }
     responses["ec2:DescribeNatGateways"] = {"NatGateways": [gateway]}
 
-    live = read("AWS::EC2::NatGateway", "nat-1").properties
+    live = assert_live(read("AWS::EC2::NatGateway", "nat-1"))
     assert live["AvailabilityZoneAddresses"] == [
         {"AllocationIds": ["eipalloc-1"], "AvailabilityZone": "eu-central-1a"},
         {"AllocationIds": ["eipalloc-2"], "AvailabilityZone": "eu-central-1b"},
@@ -247,7 +262,7 @@ def test_a_regional_nat_gateway_shows_its_addresses_by_zone(responses: Any, read
     assert "SecondaryAllocationIds" not in live
 
 
-def test_a_subnet_shows_the_ipv6_block_in_use(responses: Any, read: Any) -> None:
+def test_a_subnet_shows_the_ipv6_block_in_use(responses: StubResponses, read: ResourceReader) -> None:
     blocks = [
         {"Ipv6CidrBlock": "2001:db8::/64", "Ipv6CidrBlockState": {"State": "disassociated"}},
         {"Ipv6CidrBlock": "2001:db8:1::/64", "Ipv6CidrBlockState": {"State": "associated"}},
@@ -255,17 +270,17 @@ def test_a_subnet_shows_the_ipv6_block_in_use(responses: Any, read: Any) -> None
     subnet = {"SubnetId": "subnet-1", "Ipv6CidrBlockAssociationSet": blocks, "EnableDns64": True}
     responses["ec2:DescribeSubnets"] = {"Subnets": [subnet]}
 
-    live = read("AWS::EC2::Subnet", "subnet-1").properties
+    live = assert_live(read("AWS::EC2::Subnet", "subnet-1"))
     assert (live["Ipv6CidrBlock"], live["EnableDns64"]) == ("2001:db8:1::/64", True)
 
 
-def test_reads_vpc_encryption_exclusions(responses: Any, read: Any) -> None:
+def test_reads_vpc_encryption_exclusions(responses: StubResponses, read: ResourceReader) -> None:
     exclusions = {"NatGateway": {"State": "enabling"}, "Lambda": {"State": "disabled"}}
     control = {"Mode": "enforce", "State": "available", "ResourceExclusions": exclusions}
     responses["ec2:DescribeVpcs"] = {"Vpcs": [{"VpcId": VPC, "EncryptionControl": control}]}
     responses["ec2:DescribeVpcAttribute"] = {}
 
-    assert read("AWS::EC2::VPC", VPC).properties["VpcEncryptionControl"] == {
+    assert assert_live(read("AWS::EC2::VPC", VPC))["VpcEncryptionControl"] == {
         "Mode": "enforce",
         "LambdaExclusion": "disable",
         "NatGatewayExclusion": "enable",

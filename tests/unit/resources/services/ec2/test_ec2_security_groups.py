@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 GROUP = "sg-0123456789abcdef0"
 ALLOW_ALL = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
@@ -22,7 +23,7 @@ def get_rules(result: Any, direction: str) -> list[dict[str, Any]]:
     return listed
 
 
-def test_flattens_permission_to_one_rule_per_source(responses: Any, read: Any) -> None:
+def test_flattens_permission_to_one_rule_per_source(responses: StubResponses, read: ResourceReader) -> None:
     permission = {
         "IpProtocol": "tcp",
         "FromPort": 443,
@@ -52,7 +53,9 @@ def test_flattens_permission_to_one_rule_per_source(responses: Any, read: Any) -
     ]
 
 
-def test_declared_rules_sort_first_after_normalization(responses: Any, read: Any) -> None:
+def test_declared_rules_sort_first_after_normalization(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeSecurityGroups"] = build_group_response(
         IpPermissions=[
             {"IpProtocol": "udp", "FromPort": 53, "ToPort": 53, "IpRanges": [{"CidrIp": "10.0.0.0/8"}]},
@@ -66,7 +69,9 @@ def test_declared_rules_sort_first_after_normalization(responses: Any, read: Any
     assert [r["FromPort"] for r in get_rules(result, "SecurityGroupIngress")] == [443, 53, 22]
 
 
-def test_reads_default_egress_only_if_egress_is_declared(responses: Any, read: Any) -> None:
+def test_reads_default_egress_only_if_egress_is_declared(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeSecurityGroups"] = build_group_response(IpPermissionsEgress=[ALLOW_ALL])
 
     assert get_rules(read("AWS::EC2::SecurityGroup", GROUP), "SecurityGroupEgress") == []
@@ -74,7 +79,7 @@ def test_reads_default_egress_only_if_egress_is_declared(responses: Any, read: A
     assert get_rules(closed, "SecurityGroupEgress") == [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}]
 
 
-def test_reads_non_default_open_egress(responses: Any, read: Any) -> None:
+def test_reads_non_default_open_egress(responses: StubResponses, read: ResourceReader) -> None:
     tcp = {"IpProtocol": "tcp", "FromPort": 0, "ToPort": 65535, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
     described_as = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0", "Description": "mine"}]}
     responses["ec2:DescribeSecurityGroups"] = build_group_response(
@@ -87,7 +92,9 @@ def test_reads_non_default_open_egress(responses: Any, read: Any) -> None:
     ]
 
 
-def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(responses: Any, read: Any) -> None:
+def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeSecurityGroups"] = build_group_response(Tags=[{"Key": "aws:x", "Value": "1"}])
 
     assert read("AWS::EC2::SecurityGroup", GROUP) == LiveResource(
@@ -100,7 +107,9 @@ def test_a_group_without_rules_or_tags_has_empty_rule_lists_and_no_tags(response
     )
 
 
-def test_a_permission_without_a_source_is_one_rule_without_a_source(responses: Any, read: Any) -> None:
+def test_a_permission_without_a_source_is_one_rule_without_a_source(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["ec2:DescribeSecurityGroups"] = build_group_response(
         IpPermissions=[{"IpProtocol": "tcp", "FromPort": 80}]
     )

@@ -17,6 +17,7 @@ from driftwarden.core.model import (
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 GROUP = "sg-0123456789abcdef0"
 ID = f"{GROUP}|tcp|443|443"
@@ -24,7 +25,7 @@ HTTPS = {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443}
 
 
 @pytest.fixture
-def group(responses: Any) -> Any:
+def group(responses: StubResponses) -> Any:
     https = {
         **HTTPS,
         "IpRanges": [{"CidrIp": "10.0.0.0/8"}, {"CidrIp": "192.168.0.0/16", "Description": "office"}],
@@ -35,7 +36,7 @@ def group(responses: Any) -> Any:
     return responses
 
 
-def test_reads_declared_rule(group: Any, read: Any) -> None:
+def test_reads_declared_rule(group: Any, read: ResourceReader) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "office"}
 
     assert read("AWS::EC2::SecurityGroupIngress", ID, template) == LiveResource(
@@ -43,7 +44,7 @@ def test_reads_declared_rule(group: Any, read: Any) -> None:
     )
 
 
-def test_changed_description_is_not_deletion(group: Any, read: Any) -> None:
+def test_changed_description_is_not_deletion(group: Any, read: ResourceReader) -> None:
     template = {**HTTPS, "GroupId": GROUP, "CidrIp": "192.168.0.0/16", "Description": "home"}
 
     result = read("AWS::EC2::SecurityGroupIngress", ID, template)
@@ -52,7 +53,7 @@ def test_changed_description_is_not_deletion(group: Any, read: Any) -> None:
     assert result.properties["Description"] == "office"
 
 
-def test_the_owner_of_a_peer_need_not_be_declared(group: Any, read: Any) -> None:
+def test_the_owner_of_a_peer_need_not_be_declared(group: Any, read: ResourceReader) -> None:
     template = {"IpProtocol": "6", "FromPort": "443", "ToPort": "443", "SourceSecurityGroupId": "sg-peer"}
 
     assert read("AWS::EC2::SecurityGroupIngress", ID, template) == LiveResource(
@@ -65,7 +66,7 @@ def test_the_owner_of_a_peer_need_not_be_declared(group: Any, read: Any) -> None
     )
 
 
-def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: Any) -> None:
+def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: ResourceReader) -> None:
     template = {"IpProtocol": -1, "CidrIp": "10.1.0.0/16"}
 
     assert read("AWS::EC2::SecurityGroupIngress", f"{GROUP}|-1|-1|-1", template) == LiveResource(
@@ -77,13 +78,13 @@ def test_a_rule_for_all_protocols_has_no_ports(group: Any, read: Any) -> None:
     ("physical_id", "source"),
     [(ID, "172.16.0.0/12"), (f"{GROUP}|tcp|22|22", "10.0.0.0/8"), (f"{GROUP}|udp|443|443", "10.0.0.0/8")],
 )
-def test_revoked_rule_is_deleted(group: Any, read: Any, physical_id: str, source: str) -> None:
+def test_revoked_rule_is_deleted(group: Any, read: ResourceReader, physical_id: str, source: str) -> None:
     assert (
         read("AWS::EC2::SecurityGroupIngress", physical_id, {**HTTPS, "CidrIp": source}) == DeletedResource()
     )
 
 
-def test_without_a_template_the_first_rule_with_the_ports_is_read(group: Any, read: Any) -> None:
+def test_without_a_template_the_first_rule_with_the_ports_is_read(group: Any, read: ResourceReader) -> None:
     assert read("AWS::EC2::SecurityGroupIngress", ID) == LiveResource(
         {**HTTPS, "GroupId": GROUP, "CidrIp": "10.0.0.0/8"}
     )
@@ -119,11 +120,11 @@ def test_matches_captured_source_when_template_has_none(
     assert result.properties.get("Description") == found
 
 
-def test_malformed_id_is_unsupported(responses: Any, read: Any) -> None:
+def test_malformed_id_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
     assert isinstance(read("AWS::EC2::SecurityGroupIngress", "sgr-1"), UnsupportedResource)
 
 
-def test_response_without_groups_is_unreadable(responses: Any, read: Any) -> None:
+def test_response_without_groups_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
     responses["ec2:DescribeSecurityGroups"] = {}
 
     assert isinstance(read("AWS::EC2::SecurityGroupIngress", ID), ReadFailure)
@@ -133,7 +134,7 @@ ACL = "acl-0123456789abcdef0"
 
 
 @pytest.fixture
-def acl(responses: Any) -> Any:
+def acl(responses: StubResponses) -> Any:
     entries = [
         {"RuleNumber": 100, "Egress": True, "Protocol": "-1", "RuleAction": "allow"},
         {
@@ -149,7 +150,7 @@ def acl(responses: Any) -> Any:
     return responses
 
 
-def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: Any) -> None:
+def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: ResourceReader) -> None:
     assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|100|true") == LiveResource(
         {"NetworkAclId": ACL, "RuleNumber": 100, "Egress": True, "Protocol": -1, "RuleAction": "allow"}
     )
@@ -168,11 +169,13 @@ def test_an_acl_entry_is_found_by_number_and_direction(acl: Any, read: Any) -> N
     assert read("AWS::EC2::NetworkAclEntry", f"{ACL}|110|false") == DeletedResource()
 
 
-def test_reads_acl_vpc_id(acl: Any, read: Any) -> None:
+def test_reads_acl_vpc_id(acl: Any, read: ResourceReader) -> None:
     assert read("AWS::EC2::NetworkAcl", ACL) == LiveResource({"VpcId": "vpc-1"})
 
 
-def test_an_acl_association_is_found_in_whichever_acl_lists_it(responses: Any, read: Any) -> None:
+def test_an_acl_association_is_found_in_whichever_acl_lists_it(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     association = {"NetworkAclAssociationId": "aclassoc-1", "NetworkAclId": ACL, "SubnetId": "subnet-1"}
     responses["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{}, {"Associations": [association]}]}
 

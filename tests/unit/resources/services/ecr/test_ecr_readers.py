@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAME = "team/app"
 ARN = f"arn:aws:ecr:eu-central-1:111122223333:repository/{NAME}"
 
 
 @pytest.fixture
-def repository(responses: Any) -> Any:
+def repository(responses: StubResponses) -> Any:
     responses["ecr:DescribeRepositories"] = {"repositories": [{"repositoryName": NAME, "repositoryArn": ARN}]}
     responses.add_error("ecr:GetLifecyclePolicy", "LifecyclePolicyNotFoundException")
     responses.add_error("ecr:GetRepositoryPolicy", "RepositoryPolicyNotFoundException")
@@ -21,7 +22,7 @@ def repository(responses: Any) -> Any:
     return responses
 
 
-def test_a_plain_repository_has_the_defaults_of_the_service(repository: Any, read: Any) -> None:
+def test_a_plain_repository_has_the_defaults_of_the_service(repository: Any, read: ResourceReader) -> None:
     assert read("AWS::ECR::Repository", NAME) == LiveResource(
         {
             "RepositoryName": NAME,
@@ -32,7 +33,7 @@ def test_a_plain_repository_has_the_defaults_of_the_service(repository: Any, rea
     )
 
 
-def test_a_full_repository_has_cloudformation_names(repository: Any, read: Any) -> None:
+def test_a_full_repository_has_cloudformation_names(repository: Any, read: ResourceReader) -> None:
     repository["ecr:DescribeRepositories"]["repositories"][0].update(
         imageTagMutability="IMMUTABLE_WITH_EXCLUSION",
         imageTagMutabilityExclusionFilters=[{"filterType": "WILDCARD", "filter": "dev-*"}],
@@ -60,22 +61,22 @@ def test_a_full_repository_has_cloudformation_names(repository: Any, read: Any) 
     )
 
 
-def test_reads_repository_policy(repository: Any, read: Any) -> None:
+def test_reads_repository_policy(repository: Any, read: ResourceReader) -> None:
     repository["ecr:GetRepositoryPolicy"] = {"policyText": '{"Statement": [{"Principal": "*"}]}'}
 
-    policy = read("AWS::ECR::Repository", NAME).properties["RepositoryPolicyText"]
+    policy = assert_live(read("AWS::ECR::Repository", NAME))["RepositoryPolicyText"]
     assert policy == {"Statement": [{"Principal": "*"}]}
 
 
-def test_declared_dual_layer_key_is_read(repository: Any, read: Any) -> None:
+def test_declared_dual_layer_key_is_read(repository: Any, read: ResourceReader) -> None:
     encryption = {"encryptionType": "KMS_DSSE", "kmsKey": "live"}
     repository["ecr:DescribeRepositories"]["repositories"][0]["encryptionConfiguration"] = encryption
     result = read("AWS::ECR::Repository", NAME, {"EncryptionConfiguration": {"KmsKey": "declared"}})
-    assert result.properties["EncryptionConfiguration"]["KmsKey"] == "live"
+    assert assert_live(result)["EncryptionConfiguration"]["KmsKey"] == "live"
 
 
 @pytest.mark.parametrize("kind", ["AES256", "KMS_DSSE"])
-def test_only_the_kms_encryption_shows_a_key(repository: Any, read: Any, kind: str) -> None:
+def test_only_the_kms_encryption_shows_a_key(repository: Any, read: ResourceReader, kind: str) -> None:
     encryption = {"encryptionType": kind, "kmsKey": "unused"}
     repository["ecr:DescribeRepositories"]["repositories"][0]["encryptionConfiguration"] = encryption
 
@@ -85,7 +86,7 @@ def test_only_the_kms_encryption_shows_a_key(repository: Any, read: Any, kind: s
     assert result.properties["EncryptionConfiguration"] == {"EncryptionType": kind}
 
 
-def test_not_found_in_policy_call_is_unreadable(repository: Any, read: Any) -> None:
+def test_not_found_in_policy_call_is_unreadable(repository: Any, read: ResourceReader) -> None:
     repository.add_error("ecr:GetLifecyclePolicy", "RepositoryNotFoundException")
 
     assert isinstance(read("AWS::ECR::Repository", NAME), ReadFailure)

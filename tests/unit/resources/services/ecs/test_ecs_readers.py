@@ -7,18 +7,19 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ARN = "arn:aws:ecs:eu-central-1:111122223333"
 SERVICE = f"{ARN}:service/main/web"
 TASK = f"{ARN}:task-definition/web:3"
 
 
-def stub_service(responses: Any, **fields: Any) -> None:
+def stub_service(responses: StubResponses, **fields: Any) -> None:
     result = {"serviceName": "web", "clusterArn": f"{ARN}:cluster/main", **fields}
     responses["ecs:DescribeServices"] = {"services": [result], "failures": []}
 
 
-def stub_task_definition(responses: Any, **fields: Any) -> None:
+def stub_task_definition(responses: StubResponses, **fields: Any) -> None:
     responses["ecs:DescribeTaskDefinition"] = {
         "taskDefinition": {"family": "web", "status": "ACTIVE", **fields}
     }
@@ -29,7 +30,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_cluster_has_capitalized_keys_and_empty_lists(responses: Any, read: Any) -> None:
+def test_cluster_has_capitalized_keys_and_empty_lists(responses: StubResponses, read: ResourceReader) -> None:
     cluster = {
         "clusterName": "main",
         "status": "ACTIVE",
@@ -64,13 +65,13 @@ class TestDescribeFailures:
     """An entry in `failures` means deletion only if its reason is MISSING."""
 
     def test_missing_is_deleted(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         responses[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "MISSING"}]}
         assert read(resource_type, "main") == DeletedResource()
 
     def test_any_other_failure_is_unreadable(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         responses[f"ecs:{operation}"] = {member: [], "failures": [{"arn": "x", "reason": "ACCESS_DENIED"}]}
         result = read(resource_type, "main")
@@ -78,14 +79,14 @@ class TestDescribeFailures:
         assert (result.operation, result.code) == (f"ecs:{operation}", "ACCESS_DENIED")
 
     def test_inactive_is_deleted(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         name = f"{member[:-1]}Name"
         responses[f"ecs:{operation}"] = {member: [{name: "main", "status": "INACTIVE"}]}
         assert read(resource_type, "main") == DeletedResource()
 
     def test_empty_response_is_unreadable(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         responses[f"ecs:{operation}"] = {}
         result = read(resource_type, "main")
@@ -93,7 +94,7 @@ class TestDescribeFailures:
         assert result.empty_response
 
     def test_denied_call_is_unreadable(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         responses.add_error(f"ecs:{operation}", "AccessDeniedException", status=403)
         result = read(resource_type, "main")
@@ -101,7 +102,7 @@ class TestDescribeFailures:
         assert result.action == f"ecs:{operation}"
 
     def test_cluster_not_found_is_deleted(
-        self, responses: Any, read: Any, resource_type: str, operation: str, member: str
+        self, responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, member: str
     ) -> None:
         responses.add_error(f"ecs:{operation}", "ClusterNotFoundException")
         assert read(resource_type, "main") == DeletedResource()
@@ -118,7 +119,12 @@ class TestDescribeFailures:
     ],
 )
 def test_resolves_service_cluster(
-    responses: Any, read: Any, physical_id: str, template: dict[str, Any], cluster: str, name: str
+    responses: StubResponses,
+    read: ResourceReader,
+    physical_id: str,
+    template: dict[str, Any],
+    cluster: str,
+    name: str,
 ) -> None:
     stub_service(responses)
 
@@ -128,7 +134,7 @@ def test_resolves_service_cluster(
     ]
 
 
-def test_unconfigured_service_has_empty_values(responses: Any, read: Any) -> None:
+def test_unconfigured_service_has_empty_values(responses: StubResponses, read: ResourceReader) -> None:
     stub_service(responses)
 
     assert read("AWS::ECS::Service", SERVICE) == LiveResource(
@@ -145,7 +151,7 @@ def test_unconfigured_service_has_empty_values(responses: Any, read: Any) -> Non
     )
 
 
-def test_strategies_depend_on_launch_type(responses: Any, read: Any) -> None:
+def test_strategies_depend_on_launch_type(responses: StubResponses, read: ResourceReader) -> None:
     stub_service(responses, launchType="EC2")
     on_ec2 = get_properties(read("AWS::ECS::Service", SERVICE))
     stub_service(responses, launchType="FARGATE", placementStrategy=[{"type": "spread"}])
@@ -156,7 +162,7 @@ def test_strategies_depend_on_launch_type(responses: Any, read: Any) -> None:
     assert on_fargate["PlacementStrategies"] == on_fargate["PlacementStrategy"] == [{"Type": "spread"}]
 
 
-def test_preserves_hook_detail_keys(responses: Any, read: Any) -> None:
+def test_preserves_hook_detail_keys(responses: StubResponses, read: ResourceReader) -> None:
     hook = {"hookTargetArn": "arn", "hookDetails": {"myKey": {"inner": 1}}}
     stub_service(responses, deploymentConfiguration={"maximumPercent": 200, "lifecycleHooks": [hook]})
 
@@ -166,7 +172,9 @@ def test_preserves_hook_detail_keys(responses: Any, read: Any) -> None:
     }
 
 
-def test_container_omits_defaults_and_preserves_user_maps(responses: Any, read: Any) -> None:
+def test_container_omits_defaults_and_preserves_user_maps(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     container = {
         "name": "web",
         "image": "web:1",
@@ -198,7 +206,7 @@ def test_container_omits_defaults_and_preserves_user_maps(responses: Any, read: 
     ]
 
 
-def test_volumes_and_proxy_have_cloudformation_names(responses: Any, read: Any) -> None:
+def test_volumes_and_proxy_have_cloudformation_names(responses: StubResponses, read: ResourceReader) -> None:
     volumes = [
         {
             "name": "efs",
@@ -226,7 +234,7 @@ def test_volumes_and_proxy_have_cloudformation_names(responses: Any, read: Any) 
     }
 
 
-def test_reads_task_definition_tags(responses: Any, read: Any) -> None:
+def test_reads_task_definition_tags(responses: StubResponses, read: ResourceReader) -> None:
     stub_task_definition(responses, cpu="256", ephemeralStorage={"sizeInGiB": 30})
     responses["ecs:DescribeTaskDefinition"]["tags"] = [{"key": "team", "value": "a"}]
 
@@ -244,7 +252,7 @@ def test_reads_task_definition_tags(responses: Any, read: Any) -> None:
     )
 
 
-def test_deregistered_task_definition_is_deleted(responses: Any, read: Any) -> None:
+def test_deregistered_task_definition_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     stub_task_definition(responses, status="INACTIVE")
 
     assert read("AWS::ECS::TaskDefinition", TASK) == DeletedResource()
@@ -255,7 +263,7 @@ def test_deregistered_task_definition_is_deleted(responses: Any, read: Any) -> N
     [("Unable to describe task definition.", True), ("You may not do this.", False)],
 )
 def test_client_error_message_decides_deletion(
-    responses: Any, read: Any, message: str, is_deleted: bool
+    responses: StubResponses, read: ResourceReader, message: str, is_deleted: bool
 ) -> None:
     responses.add_error("ecs:DescribeTaskDefinition", "ClientException")
     responses["ecs:DescribeTaskDefinition"].response["Error"]["Message"] = message

@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 
 @pytest.fixture
-def file_system(responses: Any) -> Any:
+def file_system(responses: StubResponses) -> Any:
     responses["efs:DescribeFileSystems"] = {"FileSystems": [{"FileSystemId": "fs-1", "Encrypted": True}]}
     responses["efs:DescribeLifecycleConfiguration"] = {"LifecyclePolicies": []}
     responses.add_error("efs:DescribeBackupPolicy", "PolicyNotFound", status=404)
@@ -18,11 +19,11 @@ def file_system(responses: Any) -> Any:
     return responses
 
 
-def test_unconfigured_settings_are_omitted(file_system: Any, read: Any) -> None:
+def test_unconfigured_settings_are_omitted(file_system: Any, read: ResourceReader) -> None:
     assert read("AWS::EFS::FileSystem", "fs-1") == LiveResource({"Encrypted": True, "FileSystemTags": []})
 
 
-def test_policy_is_parsed(file_system: Any, read: Any) -> None:
+def test_policy_is_parsed(file_system: Any, read: ResourceReader) -> None:
     file_system["efs:DescribeLifecycleConfiguration"] = {
         "LifecyclePolicies": [{"TransitionToIA": "AFTER_7_DAYS"}]
     }
@@ -42,7 +43,7 @@ def test_policy_is_parsed(file_system: Any, read: Any) -> None:
 
 @pytest.mark.parametrize("operation", ["DescribeLifecycleConfiguration", "DescribeFileSystemPolicy"])
 def test_not_found_in_sub_call_is_not_file_system_deletion(
-    file_system: Any, read: Any, operation: str
+    file_system: Any, read: ResourceReader, operation: str
 ) -> None:
     file_system.add_error(f"efs:{operation}", "FileSystemNotFound", status=404)
 
@@ -52,7 +53,9 @@ def test_not_found_in_sub_call_is_not_file_system_deletion(
 
 
 @pytest.mark.parametrize("operation", ["DescribeLifecycleConfiguration", "DescribeBackupPolicy"])
-def test_denied_sub_call_is_unreadable_and_names_action(file_system: Any, read: Any, operation: str) -> None:
+def test_denied_sub_call_is_unreadable_and_names_action(
+    file_system: Any, read: ResourceReader, operation: str
+) -> None:
     file_system.add_error(f"efs:{operation}", "AccessDeniedException", status=403)
 
     result = read("AWS::EFS::FileSystem", "fs-1")
@@ -61,7 +64,7 @@ def test_denied_sub_call_is_unreadable_and_names_action(file_system: Any, read: 
     assert result.action == f"elasticfilesystem:{operation}"
 
 
-def test_access_point_omits_empty_fields(responses: Any, read: Any) -> None:
+def test_access_point_omits_empty_fields(responses: StubResponses, read: ResourceReader) -> None:
     point = {
         "FileSystemId": "fs-1",
         "PosixUser": {"Uid": 0, "Gid": 1, "SecondaryGids": []},
@@ -74,7 +77,7 @@ def test_access_point_omits_empty_fields(responses: Any, read: Any) -> None:
     )
 
 
-def test_mount_target_keeps_order_of_its_groups(responses: Any, read: Any) -> None:
+def test_mount_target_keeps_order_of_its_groups(responses: StubResponses, read: ResourceReader) -> None:
     responses["efs:DescribeMountTargets"] = {
         "MountTargets": [{"FileSystemId": "fs-1", "SubnetId": "subnet-1"}]
     }
@@ -93,7 +96,7 @@ def test_mount_target_keeps_order_of_its_groups(responses: Any, read: Any) -> No
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    responses: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, code: str
 ) -> None:
     responses.add_error(f"efs:{operation}", code, status=404)
 

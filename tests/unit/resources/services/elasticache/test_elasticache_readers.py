@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 
 @pytest.fixture
-def cluster(responses: Any) -> Any:
+def cluster(responses: StubResponses) -> Any:
     responses["elasticache:DescribeCacheClusters"] = {
         "CacheClusters": [{"CacheClusterId": "c", "ARN": "arn:c", "Engine": "redis"}]
     }
@@ -22,7 +23,7 @@ def get_description(cluster: Any) -> Any:
     return cluster["elasticache:DescribeCacheClusters"]["CacheClusters"][0]
 
 
-def test_nested_fields_become_properties(cluster: Any, read: Any) -> None:
+def test_nested_fields_become_properties(cluster: Any, read: ResourceReader) -> None:
     get_description(cluster).update(
         CacheParameterGroup={"CacheParameterGroupName": "params"},
         CacheNodes=[{"Endpoint": {"Port": 6379}}, {"Endpoint": {"Port": 1}}],
@@ -44,7 +45,7 @@ def test_nested_fields_become_properties(cluster: Any, read: Any) -> None:
     )
 
 
-def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read: Any) -> None:
+def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read: ResourceReader) -> None:
     get_description(cluster).update(
         Engine="memcached",
         NotificationConfiguration={"TopicArn": "arn:topic", "TopicStatus": "inactive"},
@@ -55,7 +56,7 @@ def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read:
     )
 
 
-def test_subnet_group_description_has_both_names(responses: Any, read: Any) -> None:
+def test_subnet_group_description_has_both_names(responses: StubResponses, read: ResourceReader) -> None:
     group = {
         "CacheSubnetGroupName": "g",
         "CacheSubnetGroupDescription": "private",

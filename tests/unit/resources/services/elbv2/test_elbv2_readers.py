@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ARN = "arn:aws:elasticloadbalancing:eu-central-1:111122223333"
 LOAD_BALANCER = f"{ARN}:loadbalancer/app/web/0123456789abcdef"
@@ -15,7 +16,7 @@ LISTENER = f"{ARN}:listener/app/web/0123456789abcdef/fedcba9876543210"
 
 
 @pytest.fixture
-def load_balancer(responses: Any) -> Any:
+def load_balancer(responses: StubResponses) -> Any:
     responses["elbv2:DescribeLoadBalancers"] = {
         "LoadBalancers": [{"LoadBalancerName": "web", "Scheme": "internal", "Type": "application"}]
     }
@@ -25,7 +26,7 @@ def load_balancer(responses: Any) -> Any:
     return responses
 
 
-def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: Any) -> None:
+def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: ResourceReader) -> None:
     load_balancer["elbv2:DescribeLoadBalancers"]["LoadBalancers"][0].update(
         AvailabilityZones=[
             {"ZoneName": "a", "SubnetId": "subnet-2"},
@@ -55,19 +56,21 @@ def test_load_balancer_has_cloudformation_shape(load_balancer: Any, read: Any) -
     )
 
 
-def test_subnet_mapping_includes_static_address(load_balancer: Any, read: Any) -> None:
+def test_subnet_mapping_includes_static_address(load_balancer: Any, read: ResourceReader) -> None:
     load_balancer["elbv2:DescribeLoadBalancers"]["LoadBalancers"][0]["AvailabilityZones"] = [
         {
             "SubnetId": "subnet-1",
             "LoadBalancerAddresses": [{"AllocationId": "eipalloc-1", "IpAddress": "203.0.113.7"}],
         }
     ]
-    properties = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER).properties
+    properties = assert_live(read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER))
     assert properties["SubnetMappings"] == [{"SubnetId": "subnet-1", "AllocationId": "eipalloc-1"}]
 
 
 @pytest.mark.parametrize("capacity", [{}, {"CapacityUnits": 0}])
-def test_zero_reserved_capacity_is_omitted(load_balancer: Any, read: Any, capacity: dict[str, Any]) -> None:
+def test_zero_reserved_capacity_is_omitted(
+    load_balancer: Any, read: ResourceReader, capacity: dict[str, Any]
+) -> None:
     load_balancer["elbv2:DescribeCapacityReservation"] = {"MinimumLoadBalancerCapacity": capacity}
 
     result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
@@ -76,7 +79,7 @@ def test_zero_reserved_capacity_is_omitted(load_balancer: Any, read: Any, capaci
     assert "MinimumLoadBalancerCapacity" not in result.properties
 
 
-def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: Any) -> None:
+def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: ResourceReader) -> None:
     attributes = [
         {"Key": "routing.http2.enabled", "Value": "true"},
         {"Key": "no.value"},
@@ -93,7 +96,9 @@ def test_attributes_are_sorted_and_filtered(load_balancer: Any, read: Any) -> No
     ]
 
 
-def test_not_found_in_sub_call_is_not_load_balancer_deletion(load_balancer: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_load_balancer_deletion(
+    load_balancer: Any, read: ResourceReader
+) -> None:
     load_balancer.add_error("elbv2:DescribeLoadBalancerAttributes", "LoadBalancerNotFound")
 
     result = read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER)
@@ -105,7 +110,7 @@ def test_not_found_in_sub_call_is_not_load_balancer_deletion(load_balancer: Any,
     "operation", ["DescribeCapacityReservation", "DescribeLoadBalancerAttributes", "DescribeTags"]
 )
 def test_denied_sub_call_makes_load_balancer_unreadable(
-    load_balancer: Any, read: Any, operation: str
+    load_balancer: Any, read: ResourceReader, operation: str
 ) -> None:
     load_balancer.add_error(f"elbv2:{operation}", "AccessDenied", status=403)
 
@@ -115,14 +120,14 @@ def test_denied_sub_call_makes_load_balancer_unreadable(
     assert result.action == f"elasticloadbalancing:{operation}"
 
 
-def test_throttled_tag_call_makes_load_balancer_unreadable(load_balancer: Any, read: Any) -> None:
+def test_throttled_tag_call_makes_load_balancer_unreadable(load_balancer: Any, read: ResourceReader) -> None:
     load_balancer.add_error("elbv2:DescribeTags", "Throttling")
 
     assert isinstance(read("AWS::ElasticLoadBalancingV2::LoadBalancer", LOAD_BALANCER), ReadFailure)
 
 
 @pytest.fixture
-def target_group(responses: Any) -> Any:
+def target_group(responses: StubResponses) -> Any:
     responses["elbv2:DescribeTargetGroups"] = {
         "TargetGroups": [{"TargetGroupName": "web", "Port": 8080, "TargetType": "ip"}]
     }
@@ -137,7 +142,7 @@ def get_targets(result: Any) -> Any:
     return result.properties["Targets"]
 
 
-def test_targets_omit_group_defaults(target_group: Any, read: Any) -> None:
+def test_targets_omit_group_defaults(target_group: Any, read: ResourceReader) -> None:
     target_group["elbv2:DescribeTargetHealth"] = {
         "TargetHealthDescriptions": [
             {"Target": {"Id": "10.0.0.2", "Port": 8080, "AvailabilityZone": "all"}},
@@ -151,7 +156,7 @@ def test_targets_omit_group_defaults(target_group: Any, read: Any) -> None:
     ]
 
 
-def test_only_ip_targets_have_zone(target_group: Any, read: Any) -> None:
+def test_only_ip_targets_have_zone(target_group: Any, read: ResourceReader) -> None:
     target_group["elbv2:DescribeTargetGroups"]["TargetGroups"][0]["TargetType"] = "instance"
     target_group["elbv2:DescribeTargetHealth"] = {
         "TargetHealthDescriptions": [
@@ -161,7 +166,7 @@ def test_only_ip_targets_have_zone(target_group: Any, read: Any) -> None:
     assert get_targets(read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)) == [{"Id": "i-1"}]
 
 
-def test_missing_target_group_fields_get_placeholders(target_group: Any, read: Any) -> None:
+def test_missing_target_group_fields_get_placeholders(target_group: Any, read: ResourceReader) -> None:
     assert read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP) == LiveResource(
         {
             "Name": "web",
@@ -175,7 +180,9 @@ def test_missing_target_group_fields_get_placeholders(target_group: Any, read: A
     )
 
 
-def test_denied_target_health_call_is_unreadable_and_not_empty_group(target_group: Any, read: Any) -> None:
+def test_denied_target_health_call_is_unreadable_and_not_empty_group(
+    target_group: Any, read: ResourceReader
+) -> None:
     target_group.add_error("elbv2:DescribeTargetHealth", "AccessDenied", status=403)
 
     result = read("AWS::ElasticLoadBalancingV2::TargetGroup", TARGET_GROUP)
@@ -184,7 +191,7 @@ def test_denied_target_health_call_is_unreadable_and_not_empty_group(target_grou
     assert result.action == "elasticloadbalancing:DescribeTargetHealth"
 
 
-def test_listener_actions_are_unchanged(responses: Any, read: Any) -> None:
+def test_listener_actions_are_unchanged(responses: StubResponses, read: ResourceReader) -> None:
     actions = [{"Type": "forward", "TargetGroupArn": TARGET_GROUP, "Order": 1}]
     certificates = [
         {"CertificateArn": "arn:aws:acm:eu-central-1:111122223333:certificate/1", "IsDefault": True}
@@ -217,7 +224,7 @@ def test_listener_actions_are_unchanged(responses: Any, read: Any) -> None:
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    responses: Any, read: Any, kind: str, operation: str, code: str
+    responses: StubResponses, read: ResourceReader, kind: str, operation: str, code: str
 ) -> None:
     responses.add_error(f"elbv2:{operation}", code)
     assert read(f"AWS::ElasticLoadBalancingV2::{kind}", LISTENER) == DeletedResource()

@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 CLUSTER = "AWS::EMR::Cluster"
 
 
 @pytest.fixture
-def cluster(responses: Any) -> Any:
+def cluster(responses: StubResponses) -> Any:
     responses["emr:DescribeCluster"] = {
         "Cluster": {
             "Name": "spark",
@@ -42,7 +43,7 @@ def cluster(responses: Any) -> Any:
     return responses
 
 
-def test_groups_use_requested_instance_count(cluster: Any, read: Any) -> None:
+def test_groups_use_requested_instance_count(cluster: Any, read: ResourceReader) -> None:
     assert read(CLUSTER, "j-1") == LiveResource(
         {
             "Name": "spark",
@@ -73,17 +74,17 @@ def test_groups_use_requested_instance_count(cluster: Any, read: Any) -> None:
     )
 
 
-def test_cluster_of_fleets_has_target_capacities(cluster: Any, read: Any) -> None:
+def test_cluster_of_fleets_has_target_capacities(cluster: Any, read: ResourceReader) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
 
-    result = read(CLUSTER, "j-1").properties["Instances"]
+    result = assert_live(read(CLUSTER, "j-1"))["Instances"]
     assert result["CoreInstanceFleet"] == {"TargetSpotCapacity": 2}
     assert result["TaskInstanceFleets"] == [{"Name": "t"}]
     assert cluster.get_requests("emr:ListInstanceGroups") == []
 
 
 @pytest.mark.parametrize("code", ["InvalidRequestException", "AccessDeniedException"])
-def test_failed_group_listing_is_not_deletion(cluster: Any, read: Any, code: str) -> None:
+def test_failed_group_listing_is_not_deletion(cluster: Any, read: ResourceReader, code: str) -> None:
     cluster.add_error("emr:ListInstanceGroups", code)
 
     result = read(CLUSTER, "j-1")
@@ -91,7 +92,7 @@ def test_failed_group_listing_is_not_deletion(cluster: Any, read: Any, code: str
     assert result.operation == "emr:ListInstanceGroups"
 
 
-def test_denied_fleets_name_permission(cluster: Any, read: Any) -> None:
+def test_denied_fleets_name_permission(cluster: Any, read: ResourceReader) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     cluster.add_error("emr:ListInstanceFleets", "AccessDeniedException")
 
@@ -100,7 +101,7 @@ def test_denied_fleets_name_permission(cluster: Any, read: Any) -> None:
     assert result.action == "elasticmapreduce:ListInstanceFleets"
 
 
-def test_declared_properties_trigger_extra_calls(responses: Any, read: Any) -> None:
+def test_declared_properties_trigger_extra_calls(responses: StubResponses, read: ResourceReader) -> None:
     inner = {"Classification": "export", "Properties": {"A": "1"}}
     responses["emr:DescribeCluster"] = {
         "Cluster": {
@@ -120,7 +121,7 @@ def test_declared_properties_trigger_extra_calls(responses: Any, read: Any) -> N
     responses["emr:GetAutoTerminationPolicy"] = {"AutoTerminationPolicy": {"IdleTimeout": 60}}
     declared = {"BootstrapActions": [{}], "Steps": [{}], "AutoTerminationPolicy": {"IdleTimeout": 60}}
 
-    properties = read("AWS::EMR::Cluster", "j-1", declared).properties
+    properties = assert_live(read("AWS::EMR::Cluster", "j-1", declared))
     assert properties["AutoTerminationPolicy"] == {"IdleTimeout": 60}
     assert properties["BootstrapActions"] == [{"Name": "a", "ScriptBootstrapAction": {"Path": "s3://b/a.sh"}}]
     assert properties["Steps"] == [
@@ -141,7 +142,7 @@ def get_instances(result: Any) -> Any:
     return result.properties["Instances"]
 
 
-def test_declared_group_scaling_and_configuration_are_read(cluster: Any, read: Any) -> None:
+def test_declared_group_scaling_and_configuration_are_read(cluster: Any, read: ResourceReader) -> None:
     def scaling(identifier: str) -> dict[str, Any]:
         alarm = {"MetricName": "m", "Dimensions": [{"Key": "JobFlowId", "Value": identifier}]}
         rule = {"Name": "out", "Trigger": {"CloudWatchAlarmDefinition": alarm}}
@@ -165,7 +166,7 @@ def test_declared_group_scaling_and_configuration_are_read(cluster: Any, read: A
     assert second["AutoScalingPolicy"] == scaling("${emr.clusterId}")
 
 
-def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
+def test_declared_fleet_settings_are_read(cluster: Any, read: ResourceReader) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     spot = {"SpotSpecification": {"TimeoutAction": "TERMINATE_CLUSTER", "TimeoutDurationMinutes": 5}}
     cluster["emr:ListInstanceFleets"]["InstanceFleets"][0] |= {
@@ -189,7 +190,7 @@ def test_declared_fleet_settings_are_read(cluster: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("auto_terminate", [True, False])
-def test_declared_keep_alive_is_read(cluster: Any, read: Any, auto_terminate: bool) -> None:
+def test_declared_keep_alive_is_read(cluster: Any, read: ResourceReader, auto_terminate: bool) -> None:
     cluster["emr:DescribeCluster"]["Cluster"]["AutoTerminate"] = auto_terminate
     declared = {"KeepJobFlowAliveWhenNoSteps": True}
     assert (
@@ -207,7 +208,7 @@ def build_template_volumes(size: int, count: int) -> dict[str, Any]:
     return {"VolumeSpecification": {"VolumeType": "gp3", "SizeInGB": size}, "VolumesPerInstance": count}
 
 
-def test_declared_volumes_are_grouped(cluster: Any, read: Any) -> None:
+def test_declared_volumes_are_grouped(cluster: Any, read: ResourceReader) -> None:
     for group in cluster["emr:ListInstanceGroups"]["InstanceGroups"]:
         group |= {
             "EbsBlockDevices": [*build_api_volumes(100, 2), *build_api_volumes(32, 1)],
@@ -222,7 +223,7 @@ def test_declared_volumes_are_grouped(cluster: Any, read: Any) -> None:
     assert not any("EbsConfiguration" in group for group in result["TaskInstanceGroups"])
 
 
-def test_fleet_volumes_are_read_per_instance_type(cluster: Any, read: Any) -> None:
+def test_fleet_volumes_are_read_per_instance_type(cluster: Any, read: ResourceReader) -> None:
     cluster["emr:DescribeCluster"]["Cluster"] |= {"InstanceCollectionType": "INSTANCE_FLEET"}
     cluster["emr:ListInstanceFleets"]["InstanceFleets"][0]["InstanceTypeSpecifications"] = [
         {"InstanceType": "m5.xlarge", "EbsBlockDevices": build_api_volumes(100, 2), "EbsOptimized": True},

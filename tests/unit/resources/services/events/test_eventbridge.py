@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 PREFIX = "arn:aws:events:eu-central-1:111122223333:rule"
 RULE = "AWS::Events::Rule"
@@ -14,7 +15,7 @@ BUS = "AWS::Events::EventBus"
 
 
 @pytest.fixture
-def rule(responses: Any) -> Any:
+def rule(responses: StubResponses) -> Any:
     responses["events:DescribeRule"] = {"Name": "nightly", "EventBusName": "default", "State": "ENABLED"}
     responses["events:ListTargetsByRule"] = {"Targets": []}
     responses["events:ListTagsForResource"] = {"Tags": []}
@@ -26,7 +27,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_default_bus_is_omitted(rule: Any, read: Any) -> None:
+def test_default_bus_is_omitted(rule: Any, read: ResourceReader) -> None:
     assert get_properties(read(RULE, f"{PREFIX}/nightly")) == {
         "Name": "nightly",
         "Description": "",
@@ -45,26 +46,28 @@ def test_default_bus_is_omitted(rule: Any, read: Any) -> None:
         (f"{PREFIX}/aws.partner/acme.com/shop/nightly", "aws.partner/acme.com/shop"),
     ],
 )
-def test_bus_is_taken_from_arn_slashes_included(rule: Any, read: Any, physical_id: str, bus: str) -> None:
+def test_bus_is_taken_from_arn_slashes_included(
+    rule: Any, read: ResourceReader, physical_id: str, bus: str
+) -> None:
     read(RULE, physical_id)
     assert rule.get_requests("events:DescribeRule") == [{"Name": "nightly", "EventBusName": bus}]
     assert rule.get_requests("events:ListTargetsByRule") == [{"Rule": "nightly", "EventBusName": bus}]
 
 
-def test_rule_tags_are_read_by_arn(rule: Any, read: Any) -> None:
+def test_rule_tags_are_read_by_arn(rule: Any, read: ResourceReader) -> None:
     rule["events:DescribeRule"]["Arn"] = f"{PREFIX}/nightly"
     read(RULE, "nightly")
     assert rule.get_requests("events:ListTagsForResource") == [{"ResourceARN": f"{PREFIX}/nightly"}]
 
 
-def test_pattern_is_parsed_where_it_is_json(rule: Any, read: Any) -> None:
+def test_pattern_is_parsed_where_it_is_json(rule: Any, read: ResourceReader) -> None:
     rule["events:DescribeRule"].update(EventPattern='{"source": ["app"]}', EventBusName="app-bus")
     result = get_properties(read(RULE, f"{PREFIX}/app-bus/nightly"))
     assert result["EventPattern"] == {"source": ["app"]}
     assert result["EventBusName"] == "app-bus"
 
 
-def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: Any) -> None:
+def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: ResourceReader) -> None:
     ecs = {
         "TaskDefinitionArn": "task",
         "Tags": [{"Key": "team", "Value": "web"}],
@@ -85,7 +88,7 @@ def test_ecs_targets_have_cloudformation_spelling(rule: Any, read: Any) -> None:
     }
 
 
-def test_targets_are_paginated(rule: Any, read: Any) -> None:
+def test_targets_are_paginated(rule: Any, read: ResourceReader) -> None:
     rule["events:ListTargetsByRule"] = [
         {"Targets": [{"Id": "1", "Arn": "a"}], "NextToken": "more"},
         {"Targets": [{"Id": "2", "Arn": "b"}]},
@@ -96,19 +99,21 @@ def test_targets_are_paginated(rule: Any, read: Any) -> None:
 @pytest.mark.parametrize(
     ("operation", "lost"), [("ListTargetsByRule", "Targets"), ("ListTagsForResource", "Tags")]
 )
-def test_not_found_in_sub_call_omits_property(rule: Any, read: Any, operation: str, lost: str) -> None:
+def test_not_found_in_sub_call_omits_property(
+    rule: Any, read: ResourceReader, operation: str, lost: str
+) -> None:
     rule.add_error(f"events:{operation}", "ResourceNotFoundException")
     assert lost not in get_properties(read(RULE, "nightly"))
 
 
 @pytest.fixture
-def bus(responses: Any) -> Any:
+def bus(responses: StubResponses) -> Any:
     responses["events:DescribeEventBus"] = {"Name": "app-bus", "Arn": "arn:bus"}
     responses["events:ListTagsForResource"] = {"Tags": [{"Key": "team", "Value": "web"}]}
     return responses
 
 
-def test_minimal_bus_is_read(bus: Any, read: Any) -> None:
+def test_minimal_bus_is_read(bus: Any, read: ResourceReader) -> None:
     assert get_properties(read(BUS, "app-bus")) == {
         "Name": "app-bus",
         "Description": "",
@@ -118,7 +123,7 @@ def test_minimal_bus_is_read(bus: Any, read: Any) -> None:
     }
 
 
-def test_configured_bus_is_read(bus: Any, read: Any) -> None:
+def test_configured_bus_is_read(bus: Any, read: ResourceReader) -> None:
     bus["events:DescribeEventBus"].update(
         DeadLetterConfig={"Arn": "arn:queue"},
         LogConfig={"Level": "ERROR", "IncludeDetail": "NONE"},
@@ -130,7 +135,7 @@ def test_configured_bus_is_read(bus: Any, read: Any) -> None:
     assert result["Policy"] == {"Statement": []}
 
 
-def test_not_found_in_sub_call_is_not_bus_deletion(bus: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_bus_deletion(bus: Any, read: ResourceReader) -> None:
     bus.add_error("events:ListTagsForResource", "ResourceNotFoundException")
     result = read(BUS, "app-bus")
     assert isinstance(result, ReadFailure)
@@ -139,6 +144,8 @@ def test_not_found_in_sub_call_is_not_bus_deletion(bus: Any, read: Any) -> None:
 
 @pytest.mark.parametrize("operation", ["DescribeEventBus", "ListTagsForResource"])
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_bus_that_cannot_be_read_is_unreadable(bus: Any, read: Any, operation: str, code: str) -> None:
+def test_bus_that_cannot_be_read_is_unreadable(
+    bus: Any, read: ResourceReader, operation: str, code: str
+) -> None:
     bus.add_error(f"events:{operation}", code)
     assert isinstance(read(BUS, "app-bus"), ReadFailure)

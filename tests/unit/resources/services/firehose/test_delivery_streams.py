@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 TYPE = "AWS::KinesisFirehose::DeliveryStream"
 
 
 @pytest.fixture
-def firehose(responses: Any) -> Any:
+def firehose(responses: StubResponses) -> Any:
     responses["firehose:DescribeDeliveryStream"] = {"DeliveryStreamDescription": build_description()}
     responses["firehose:ListTagsForDeliveryStream"] = {"Tags": []}
     return responses
@@ -26,15 +27,15 @@ def build_description(**destination: Any) -> dict[str, Any]:
     }
 
 
-def read_destination(firehose: Any, read: Any, kind: str, description: dict[str, Any]) -> Any:
+def read_destination(firehose: Any, read: ResourceReader, kind: str, description: dict[str, Any]) -> Any:
     response = {
         "DeliveryStreamDescription": build_description(**{f"{kind}DestinationDescription": description})
     }
     firehose["firehose:DescribeDeliveryStream"] = response
-    return read(TYPE, "clicks").properties[f"{kind}DestinationConfiguration"]
+    return assert_live(read(TYPE, "clicks"))[f"{kind}DestinationConfiguration"]
 
 
-def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any) -> None:
+def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: ResourceReader) -> None:
     description = {
         "RoleARN": "arn:role",
         "BucketARN": "arn:bucket",
@@ -62,24 +63,24 @@ def test_extended_s3_destination_has_all_of_its_blocks(firehose: Any, read: Any)
     }
 
 
-def test_extended_s3_destination_takes_precedence(firehose: Any, read: Any) -> None:
+def test_extended_s3_destination_takes_precedence(firehose: Any, read: ResourceReader) -> None:
     firehose["firehose:DescribeDeliveryStream"]["DeliveryStreamDescription"] = build_description(
         ExtendedS3DestinationDescription={"BucketARN": "arn:b"},
         S3DestinationDescription={"BucketARN": "arn:b"},
     )
-    result = read(TYPE, "clicks").properties
+    result = assert_live(read(TYPE, "clicks"))
     assert "ExtendedS3DestinationConfiguration" in result
     assert "S3DestinationConfiguration" not in result
 
 
-def test_redshift_buckets_use_cloudformation_names(firehose: Any, read: Any) -> None:
+def test_redshift_buckets_use_cloudformation_names(firehose: Any, read: ResourceReader) -> None:
     description = {"Username": "loader", "S3DestinationDescription": {"BucketARN": "arn:b"}}
     result = read_destination(firehose, read, "Redshift", description)
     assert result["Username"] == "loader"
     assert result["S3Configuration"]["BucketARN"] == "arn:b"
 
 
-def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
+def test_opensearch_vpc_id_is_omitted(firehose: Any, read: ResourceReader) -> None:
     vpc = {"VpcId": "vpc-1", "SubnetIds": ["subnet-1"]}
     description = {
         "IndexName": "i",
@@ -94,12 +95,12 @@ def test_opensearch_vpc_id_is_omitted(firehose: Any, read: Any) -> None:
     }
 
 
-def test_http_destination_has_no_bucket(firehose: Any, read: Any) -> None:
+def test_http_destination_has_no_bucket(firehose: Any, read: ResourceReader) -> None:
     description = {"RoleARN": "arn:role", "S3DestinationDescription": {"BucketARN": "arn:b"}}
     assert read_destination(firehose, read, "HttpEndpoint", description) == {"RoleARN": "arn:role"}
 
 
-def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
+def test_source_encryption_and_tags(firehose: Any, read: ResourceReader) -> None:
     firehose["firehose:DescribeDeliveryStream"]["DeliveryStreamDescription"] |= {
         "Destinations": [],
         "Source": {
@@ -118,7 +119,7 @@ def test_source_encryption_and_tags(firehose: Any, read: Any) -> None:
     )
 
 
-def test_not_found_in_sub_call_is_not_stream_deletion(firehose: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_stream_deletion(firehose: Any, read: ResourceReader) -> None:
     firehose.add_error("firehose:ListTagsForDeliveryStream", "ResourceNotFoundException")
 
     result = read(TYPE, "clicks")

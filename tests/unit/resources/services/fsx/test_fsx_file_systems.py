@@ -7,17 +7,20 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 FILE_SYSTEM = "AWS::FSx::FileSystem"
 ROOT_VOLUME = "fsvol-0123456789abcdef0"
 
 
-def read_file_system(responses: Any, read: Any, declared: Any = None, **fields: Any) -> Any:
+def read_file_system(
+    responses: StubResponses, read: ResourceReader, declared: Any = None, **fields: Any
+) -> Any:
     responses["fsx:DescribeFileSystems"] = {"FileSystems": [{"FileSystemId": "fs-0a1b2c3d4", **fields}]}
-    return read(FILE_SYSTEM, "fs-0a1b2c3d4", declared).properties
+    return assert_live(read(FILE_SYSTEM, "fs-0a1b2c3d4", declared))
 
 
-def test_lustre_repository_fields_are_flattened(responses: Any, read: Any) -> None:
+def test_lustre_repository_fields_are_flattened(responses: StubResponses, read: ResourceReader) -> None:
     block = {
         "DeploymentType": "SCRATCH_2",
         "MountName": "m",
@@ -35,7 +38,7 @@ def test_lustre_repository_fields_are_flattened(responses: Any, read: Any) -> No
     }
 
 
-def test_aliases_of_windows_file_system_are_names(responses: Any, read: Any) -> None:
+def test_aliases_of_windows_file_system_are_names(responses: StubResponses, read: ResourceReader) -> None:
     block = {
         "Aliases": [{"Name": "a.example.com", "Lifecycle": "AVAILABLE"}],
         "PreferredFileServerIp": "10.0.0.1",
@@ -44,13 +47,13 @@ def test_aliases_of_windows_file_system_are_names(responses: Any, read: Any) -> 
     assert result["WindowsConfiguration"] == {"Aliases": ["a.example.com"]}
 
 
-def test_ontap_password_is_omitted(responses: Any, read: Any) -> None:
+def test_ontap_password_is_omitted(responses: StubResponses, read: ResourceReader) -> None:
     block = {"HAPairs": 1, "FsxAdminPassword": "x", "Endpoints": {}}
     result = read_file_system(responses, read, FileSystemType="ONTAP", OntapConfiguration=block)
     assert result["OntapConfiguration"] == {"HAPairs": 1}
 
 
-def test_openzfs_file_system_keeps_its_cache(responses: Any, read: Any) -> None:
+def test_openzfs_file_system_keeps_its_cache(responses: StubResponses, read: ResourceReader) -> None:
     block = {"CopyTagsToVolumes": True, "ReadCacheConfiguration": {"SizeGiB": 1}, "RootVolumeId": "fsvol-1"}
     result = read_file_system(responses, read, FileSystemType="OPENZFS", OpenZFSConfiguration=block)
     assert result["OpenZFSConfiguration"] == {
@@ -59,7 +62,7 @@ def test_openzfs_file_system_keeps_its_cache(responses: Any, read: Any) -> None:
     }
 
 
-def test_lustre_logging_is_read_if_declared(responses: Any, read: Any) -> None:
+def test_lustre_logging_is_read_if_declared(responses: StubResponses, read: ResourceReader) -> None:
     block = {"LogConfiguration": {"Level": "DISABLED"}}
     declared = {"LustreConfiguration": {"LogConfiguration": {"Level": "WARN_ERROR"}}}
     result = read_file_system(responses, read, declared, FileSystemType="LUSTRE", LustreConfiguration=block)
@@ -69,7 +72,7 @@ def test_lustre_logging_is_read_if_declared(responses: Any, read: Any) -> None:
     assert result["LustreConfiguration"] == {}
 
 
-def test_declared_root_volume_settings_are_read(responses: Any, read: Any) -> None:
+def test_declared_root_volume_settings_are_read(responses: StubResponses, read: ResourceReader) -> None:
     volume = {"ReadOnly": True, "RecordSizeKiB": 128, "NfsExports": [], "VolumePath": "/fsx"}
     responses["fsx:DescribeVolumes"] = {"Volumes": [{"OpenZFSConfiguration": volume}]}
     declared = {"OpenZFSConfiguration": {"RootVolumeConfiguration": {"ReadOnly": False}}}
@@ -81,7 +84,7 @@ def test_declared_root_volume_settings_are_read(responses: Any, read: Any) -> No
     assert responses.get_requests("fsx:DescribeVolumes") == [{"VolumeIds": [ROOT_VOLUME]}]
 
 
-def test_denied_root_volume_is_unreadable(responses: Any, read: Any) -> None:
+def test_denied_root_volume_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
     block = {"FileSystemType": "OPENZFS", "OpenZFSConfiguration": {"RootVolumeId": ROOT_VOLUME}}
     responses["fsx:DescribeFileSystems"] = {"FileSystems": [block]}
     responses.add_error("fsx:DescribeVolumes", "AccessDeniedException")
@@ -103,14 +106,14 @@ def test_denied_root_volume_is_unreadable(responses: Any, read: Any) -> None:
     ],
 )
 def test_only_matching_configuration_block_is_returned(
-    responses: Any, read: Any, kind: str, block: str
+    responses: StubResponses, read: ResourceReader, kind: str, block: str
 ) -> None:
     result = read_file_system(responses, read, FileSystemType=kind)
     assert [name for name in result if name.endswith("Configuration")] == [block]
     assert result[block] == {}
 
 
-def test_deleted_file_system_is_deleted(responses: Any, read: Any) -> None:
+def test_deleted_file_system_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("fsx:DescribeFileSystems", "FileSystemNotFound")
     assert read(FILE_SYSTEM, "fs-0a1b2c3d4") == DeletedResource()
 
@@ -118,7 +121,7 @@ def test_deleted_file_system_is_deleted(responses: Any, read: Any) -> None:
     assert read(FILE_SYSTEM, "fs-0a1b2c3d4") == DeletedResource()
 
 
-def test_denied_read_names_permission(responses: Any, read: Any) -> None:
+def test_denied_read_names_permission(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("fsx:DescribeFileSystems", "AccessDeniedException")
 
     result = read(FILE_SYSTEM, "fs-0a1b2c3d4")

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 STREAM = "AWS::Kinesis::Stream"
 CONSUMER = "AWS::Kinesis::StreamConsumer"
@@ -14,7 +15,7 @@ CONSUMER_ARN = "arn:aws:kinesis:eu-central-1:111122223333:stream/orders/consumer
 
 
 @pytest.fixture
-def stream(responses: Any) -> Any:
+def stream(responses: StubResponses) -> Any:
     responses["kinesis:DescribeStream"] = {
         "StreamDescription": {
             "StreamName": "orders",
@@ -34,7 +35,7 @@ def stream(responses: Any) -> Any:
 
 
 @pytest.fixture
-def consumer(responses: Any) -> Any:
+def consumer(responses: StubResponses) -> Any:
     responses["kinesis:DescribeStreamConsumer"] = {
         "ConsumerDescription": {
             "ConsumerName": "audit",
@@ -46,7 +47,7 @@ def consumer(responses: Any) -> Any:
     return responses
 
 
-def test_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
+def test_provisioned_stream_counts_its_shards(stream: Any, read: ResourceReader) -> None:
     assert read(STREAM, "orders") == LiveResource(
         {
             "Name": "orders",
@@ -62,27 +63,31 @@ def test_provisioned_stream_counts_its_shards(stream: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("count", [1, 250], ids=["closed shards", "several pages"])
-def test_declared_shard_count_is_the_number_of_open_shards(stream: Any, read: Any, count: int) -> None:
+def test_declared_shard_count_is_the_number_of_open_shards(
+    stream: Any, read: ResourceReader, count: int
+) -> None:
     stream["kinesis:DescribeStreamSummary"]["StreamDescriptionSummary"]["OpenShardCount"] = count
-    assert read(STREAM, "orders", {"ShardCount": 4}).properties["ShardCount"] == count
+    assert assert_live(read(STREAM, "orders", {"ShardCount": 4}))["ShardCount"] == count
 
 
-def test_on_demand_shard_count_is_omitted(stream: Any, read: Any) -> None:
+def test_on_demand_shard_count_is_omitted(stream: Any, read: ResourceReader) -> None:
     described = stream["kinesis:DescribeStream"]["StreamDescription"]
     described["StreamModeDetails"] = {"StreamMode": "ON_DEMAND"}
 
-    assert "ShardCount" not in read(STREAM, "orders").properties
+    assert "ShardCount" not in assert_live(read(STREAM, "orders"))
 
 
-def test_encrypted_stream_names_its_key(stream: Any, read: Any) -> None:
+def test_encrypted_stream_names_its_key(stream: Any, read: ResourceReader) -> None:
     stream["kinesis:DescribeStream"]["StreamDescription"] |= {"EncryptionType": "KMS", "KeyId": "alias/k"}
 
-    result = read(STREAM, "orders").properties["StreamEncryption"]
+    result = assert_live(read(STREAM, "orders"))["StreamEncryption"]
     assert result == {"EncryptionType": "KMS", "KeyId": "alias/k"}
 
 
 @pytest.mark.parametrize("operation", ["DescribeStreamSummary", "ListTagsForStream"])
-def test_not_found_in_sub_call_is_not_stream_deletion(stream: Any, read: Any, operation: str) -> None:
+def test_not_found_in_sub_call_is_not_stream_deletion(
+    stream: Any, read: ResourceReader, operation: str
+) -> None:
     stream.add_error(f"kinesis:{operation}", "ResourceNotFoundException")
 
     result = read(STREAM, "orders")
@@ -90,12 +95,12 @@ def test_not_found_in_sub_call_is_not_stream_deletion(stream: Any, read: Any, op
     assert result.operation == f"kinesis:{operation}"
 
 
-def test_consumer_is_read(consumer: Any, read: Any) -> None:
+def test_consumer_is_read(consumer: Any, read: ResourceReader) -> None:
     expected = {"ConsumerName": "audit", "StreamARN": "arn:stream", "Tags": []}
     assert read(CONSUMER, CONSUMER_ARN) == LiveResource(expected)
 
 
-def test_not_found_in_sub_call_is_not_consumer_deletion(consumer: Any, read: Any) -> None:
+def test_not_found_in_sub_call_is_not_consumer_deletion(consumer: Any, read: ResourceReader) -> None:
     consumer.add_error("kinesis:ListTagsForResource", "ResourceNotFoundException")
 
     result = read(CONSUMER, CONSUMER_ARN)

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ID = "1234abcd-12ab-34cd-56ef-1234567890ab"
 KEY = "AWS::KMS::Key"
@@ -14,7 +15,7 @@ ALIAS = "AWS::KMS::Alias"
 
 
 @pytest.fixture
-def key(responses: Any) -> Any:
+def key(responses: StubResponses) -> Any:
     responses["kms:DescribeKey"] = {
         "KeyMetadata": {"KeyId": ID, "Enabled": True, "KeySpec": "SYMMETRIC_DEFAULT"}
     }
@@ -29,7 +30,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_key_combines_all_responses(key: Any, read: Any) -> None:
+def test_key_combines_all_responses(key: Any, read: ResourceReader) -> None:
     assert get_properties(read(KEY, ID)) == {
         "Description": "",
         "Enabled": True,
@@ -41,18 +42,18 @@ def test_key_combines_all_responses(key: Any, read: Any) -> None:
     }
 
 
-def test_asymmetric_key_skips_rotation_call(key: Any, read: Any) -> None:
+def test_asymmetric_key_skips_rotation_call(key: Any, read: ResourceReader) -> None:
     key["kms:DescribeKey"]["KeyMetadata"]["KeySpec"] = "RSA_2048"
     assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
     assert key.get_requests("kms:GetKeyRotationStatus") == []
 
 
-def test_key_that_cannot_rotate_has_no_rotation(key: Any, read: Any) -> None:
+def test_key_that_cannot_rotate_has_no_rotation(key: Any, read: ResourceReader) -> None:
     key.add_error("kms:GetKeyRotationStatus", "UnsupportedOperationException")
     assert "EnableKeyRotation" not in get_properties(read(KEY, ID))
 
 
-def test_tags_are_paginated(key: Any, read: Any) -> None:
+def test_tags_are_paginated(key: Any, read: ResourceReader) -> None:
     key["kms:ListResourceTags"] = [
         {"Tags": [{"TagKey": "b", "TagValue": "1"}], "Truncated": True, "NextMarker": "more"},
         {"Tags": [{"TagKey": "a", "TagValue": "2"}], "Truncated": False},
@@ -61,7 +62,7 @@ def test_tags_are_paginated(key: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize("operation", ["GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"])
-def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: Any, operation: str) -> None:
+def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: ResourceReader, operation: str) -> None:
     key.add_error(f"kms:{operation}", "NotFoundException")
     result = read(KEY, ID)
     assert isinstance(result, ReadFailure)
@@ -72,7 +73,9 @@ def test_not_found_in_sub_call_is_not_key_deletion(key: Any, read: Any, operatio
     "operation", ["DescribeKey", "GetKeyPolicy", "GetKeyRotationStatus", "ListResourceTags"]
 )
 @pytest.mark.parametrize("code", ["AccessDeniedException", "ThrottlingException"])
-def test_call_that_fails_leaves_key_unreadable(key: Any, read: Any, operation: str, code: str) -> None:
+def test_call_that_fails_leaves_key_unreadable(
+    key: Any, read: ResourceReader, operation: str, code: str
+) -> None:
     key.add_error(f"kms:{operation}", code)
     result = read(KEY, ID)
     assert isinstance(result, ReadFailure)
@@ -80,7 +83,7 @@ def test_call_that_fails_leaves_key_unreadable(key: Any, read: Any, operation: s
     assert result.action == (f"kms:{operation}" if code == "AccessDeniedException" else "")
 
 
-def test_alias_on_later_page_is_found(responses: Any, read: Any) -> None:
+def test_alias_on_later_page_is_found(responses: StubResponses, read: ResourceReader) -> None:
     responses["kms:ListAliases"] = [
         {"Aliases": [{"AliasName": "alias/other"}], "Truncated": True, "NextMarker": "more"},
         {"Aliases": [{"AliasName": "alias/app", "TargetKeyId": ID}], "Truncated": False},
@@ -88,11 +91,11 @@ def test_alias_on_later_page_is_found(responses: Any, read: Any) -> None:
     assert read(ALIAS, "alias/app") == LiveResource({"AliasName": "alias/app", "TargetKeyId": ID})
 
 
-def test_alias_that_is_not_listed_is_deleted(responses: Any, read: Any) -> None:
+def test_alias_that_is_not_listed_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses["kms:ListAliases"] = {"Aliases": [], "Truncated": False}
     assert read(ALIAS, "alias/app") == DeletedResource()
 
 
-def test_response_without_aliases_is_not_deletion(responses: Any, read: Any) -> None:
+def test_response_without_aliases_is_not_deletion(responses: StubResponses, read: ResourceReader) -> None:
     responses["kms:ListAliases"] = {}
     assert isinstance(read(ALIAS, "alias/app"), ReadFailure)

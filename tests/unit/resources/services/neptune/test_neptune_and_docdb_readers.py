@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 CLUSTER = {
     "DBClusterIdentifier": "graph",
@@ -17,7 +16,9 @@ CLUSTER = {
 }
 
 
-def test_neptune_cluster_has_its_port_twice_and_no_master_user(responses: Any, read: Any) -> None:
+def test_neptune_cluster_has_its_port_twice_and_no_master_user(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["neptune:DescribeDBClusters"] = {"DBClusters": [CLUSTER]}
 
     assert read("AWS::Neptune::DBCluster", "graph") == LiveResource(
@@ -33,7 +34,9 @@ def test_neptune_cluster_has_its_port_twice_and_no_master_user(responses: Any, r
     )
 
 
-def test_neptune_instance_shows_its_first_parameter_group(responses: Any, read: Any) -> None:
+def test_neptune_instance_shows_its_first_parameter_group(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     groups = [{"DBParameterGroupName": "first"}, {"DBParameterGroupName": "second"}]
     instance = {"DBInstanceIdentifier": "g", "Engine": "neptune", "DBParameterGroups": groups}
     responses["neptune:DescribeDBInstances"] = {"DBInstances": [instance]}
@@ -43,7 +46,9 @@ def test_neptune_instance_shows_its_first_parameter_group(responses: Any, read: 
     )
 
 
-def test_docdb_cluster_has_its_master_user_and_no_engine(responses: Any, read: Any) -> None:
+def test_docdb_cluster_has_its_master_user_and_no_engine(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["docdb:DescribeDBClusters"] = {
         "DBClusters": [{k: v for k, v in CLUSTER.items() if k[0] != "I"}]
     }
@@ -60,7 +65,7 @@ def test_docdb_cluster_has_its_master_user_and_no_engine(responses: Any, read: A
     )
 
 
-def test_docdb_instance_shows_no_engine(responses: Any, read: Any) -> None:
+def test_docdb_instance_shows_no_engine(responses: StubResponses, read: ResourceReader) -> None:
     instance = {"DBInstanceIdentifier": "d", "Engine": "docdb", "AutoMinorVersionUpgrade": False}
     responses["docdb:DescribeDBInstances"] = {"DBInstances": [instance]}
 

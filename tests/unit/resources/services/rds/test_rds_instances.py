@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ARN = "arn:aws:rds:eu-central-1:111122223333:db:orders"
 
 
 @pytest.fixture
-def instance(responses: Any) -> Any:
+def instance(responses: StubResponses) -> Any:
     responses["rds:DescribeDBInstances"] = {
         "DBInstances": [{"DBInstanceIdentifier": "orders", "DBInstanceArn": ARN, "Engine": "postgres"}]
     }
@@ -20,7 +21,7 @@ def instance(responses: Any) -> Any:
     return responses
 
 
-def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
+def test_nested_fields_become_properties(instance: Any, read: ResourceReader) -> None:
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(
         DBSubnetGroup={"DBSubnetGroupName": "private"},
         Endpoint={"Address": "orders.example", "Port": 5432},
@@ -46,7 +47,7 @@ def test_nested_fields_become_properties(instance: Any, read: Any) -> None:
     assert instance.get_requests("rds:ListTagsForResource") == [{"ResourceName": ARN}]
 
 
-def test_renamed_fields_are_mapped(instance: Any, read: Any) -> None:
+def test_renamed_fields_are_mapped(instance: Any, read: ResourceReader) -> None:
     copies = [{"DBInstanceAutomatedBackupsArn": "arn:aws:rds:eu-west-1:111122223333:auto-backup:ab-1"}]
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(
         AssociatedRoles=[{"RoleArn": "arn:r", "FeatureName": "s3Import", "Status": "ACTIVE"}],
@@ -79,7 +80,7 @@ def test_renamed_fields_are_mapped(instance: Any, read: Any) -> None:
     )
 
 
-def test_missing_fields_are_omitted(instance: Any, read: Any) -> None:
+def test_missing_fields_are_omitted(instance: Any, read: ResourceReader) -> None:
     instance["rds:DescribeDBInstances"]["DBInstances"][0].update(MasterUserSecret={}, VpcSecurityGroups=[])
     instance["rds:ListTagsForResource"] = {}
 
@@ -88,14 +89,14 @@ def test_missing_fields_are_omitted(instance: Any, read: Any) -> None:
     )
 
 
-def test_without_arn_tags_are_not_requested(instance: Any, read: Any) -> None:
+def test_without_arn_tags_are_not_requested(instance: Any, read: ResourceReader) -> None:
     instance["rds:DescribeDBInstances"] = {"DBInstances": [{"DBInstanceIdentifier": "orders"}]}
 
     assert read("AWS::RDS::DBInstance", "orders") == LiveResource({"DBInstanceIdentifier": "orders"})
     assert instance.get_requests("rds:ListTagsForResource") == []
 
 
-def test_only_instance_not_found_code_means_deleted(instance: Any, read: Any) -> None:
+def test_only_instance_not_found_code_means_deleted(instance: Any, read: ResourceReader) -> None:
     instance.add_error("rds:DescribeDBInstances", "DBInstanceNotFound", status=404)
     assert read("AWS::RDS::DBInstance", "orders") == DeletedResource()
 
@@ -107,7 +108,7 @@ def test_only_instance_not_found_code_means_deleted(instance: Any, read: Any) ->
     ("code", "action"), [("AccessDenied", "rds:ListTagsForResource"), ("Throttling", "")]
 )
 def test_tags_that_cannot_be_read_make_instance_unreadable(
-    instance: Any, read: Any, code: str, action: str
+    instance: Any, read: ResourceReader, code: str, action: str
 ) -> None:
     instance.add_error("rds:ListTagsForResource", code)
 

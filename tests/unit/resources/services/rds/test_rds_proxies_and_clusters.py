@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 
-def test_cluster_has_cloudformation_names(responses: Any, read: Any) -> None:
+def test_cluster_has_cloudformation_names(responses: StubResponses, read: ResourceReader) -> None:
     cluster = {
         "DBClusterIdentifier": "orders",
         "DBSubnetGroup": "private",
@@ -30,7 +29,7 @@ def test_cluster_has_cloudformation_names(responses: Any, read: Any) -> None:
     )
 
 
-def test_proxy_has_placeholders_and_always_tags(responses: Any, read: Any) -> None:
+def test_proxy_has_placeholders_and_always_tags(responses: StubResponses, read: ResourceReader) -> None:
     responses["rds:DescribeDBProxies"] = {"DBProxies": [{"DBProxyName": "p", "DBProxyArn": "arn"}]}
     responses["rds:ListTagsForResource"] = {}
 
@@ -47,7 +46,7 @@ def test_proxy_has_placeholders_and_always_tags(responses: Any, read: Any) -> No
     )
 
 
-def test_proxy_endpoint_defaults_to_read_write(responses: Any, read: Any) -> None:
+def test_proxy_endpoint_defaults_to_read_write(responses: StubResponses, read: ResourceReader) -> None:
     responses["rds:DescribeDBProxyEndpoints"] = {"DBProxyEndpoints": [{"DBProxyEndpointName": "e"}]}
 
     result = read("AWS::RDS::DBProxyEndpoint", "e")
@@ -56,7 +55,9 @@ def test_proxy_endpoint_defaults_to_read_write(responses: Any, read: Any) -> Non
     assert result.properties["TargetRole"] == "READ_WRITE"
 
 
-def test_target_group_lists_targets_of_all_pages_by_kind(responses: Any, read: Any) -> None:
+def test_target_group_lists_targets_of_all_pages_by_kind(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     responses["rds:DescribeDBProxyTargetGroups"] = {
         "TargetGroups": [{"ConnectionPoolConfig": {"MaxConnectionsPercent": 90}}]
     }
@@ -79,7 +80,7 @@ def test_target_group_lists_targets_of_all_pages_by_kind(responses: Any, read: A
     )
 
 
-def test_target_group_without_proxy_is_unsupported(responses: Any, read: Any) -> None:
+def test_target_group_without_proxy_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
     assert isinstance(read("AWS::RDS::DBProxyTargetGroup", "arn"), UnsupportedResource)
 
 
@@ -101,7 +102,7 @@ def test_target_group_without_proxy_is_unsupported(responses: Any, read: Any) ->
     ],
 )
 def test_exact_not_found_code_means_deleted(
-    responses: Any, read: Any, resource_type: str, operation: str, code: str
+    responses: StubResponses, read: ResourceReader, resource_type: str, operation: str, code: str
 ) -> None:
     responses.add_error(operation, code, status=404)
     assert read(resource_type, "x") == DeletedResource()
@@ -111,7 +112,9 @@ def test_exact_not_found_code_means_deleted(
 
 
 @pytest.mark.parametrize("service", ["rds", "docdb", "neptune"])
-def test_subnet_group_keeps_order_of_its_subnets(responses: Any, read: Any, service: str) -> None:
+def test_subnet_group_keeps_order_of_its_subnets(
+    responses: StubResponses, read: ResourceReader, service: str
+) -> None:
     namespace = {"rds": "RDS", "docdb": "DocDB", "neptune": "Neptune"}[service]
     group = {
         "DBSubnetGroupName": "private",

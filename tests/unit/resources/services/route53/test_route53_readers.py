@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 ZONE = "Z0123456789ABCDEF"
 RECORD = f"{ZONE}|www.example.com.|A"
@@ -21,14 +22,14 @@ def build_a_record(value: str, **fields: Any) -> dict[str, Any]:
 
 
 @pytest.fixture
-def zone(responses: Any) -> Any:
+def zone(responses: StubResponses) -> Any:
     responses["route53:GetHostedZone"] = {"HostedZone": {"Name": "example.com."}}
     responses["route53:ListTagsForResource"] = {}
     responses["route53:ListQueryLoggingConfigs"] = {"QueryLoggingConfigs": []}
     return responses
 
 
-def test_public_zone_has_no_vpcs(zone: Any, read: Any) -> None:
+def test_public_zone_has_no_vpcs(zone: Any, read: ResourceReader) -> None:
     assert read("AWS::Route53::HostedZone", f"/hostedzone/{ZONE}") == LiveResource(
         {
             "Name": "example.com.",
@@ -43,17 +44,19 @@ def test_public_zone_has_no_vpcs(zone: Any, read: Any) -> None:
 
 
 @pytest.mark.parametrize(("status", "on"), [("ENABLED", True), ("ENABLING", True), ("DISABLED", False)])
-def test_accelerated_recovery_follows_baseline_format(zone: Any, read: Any, status: str, on: bool) -> None:
+def test_accelerated_recovery_follows_baseline_format(
+    zone: Any, read: ResourceReader, status: str, on: bool
+) -> None:
     zone["route53:GetHostedZone"]["HostedZone"]["Features"] = {"AcceleratedRecoveryStatus": status}
     captured, declared = (
-        read("AWS::Route53::HostedZone", ZONE, captured=captured).properties["HostedZoneFeatures"]
+        assert_live(read("AWS::Route53::HostedZone", ZONE, captured=captured))["HostedZoneFeatures"]
         for captured in (True, False)
     )
     assert captured == {"AcceleratedRecoveryStatus": status}
     assert declared == {"EnableAcceleratedRecovery": on}
 
 
-def test_private_zone_lists_vpcs(zone: Any, read: Any) -> None:
+def test_private_zone_lists_vpcs(zone: Any, read: ResourceReader) -> None:
     config = {"Comment": "inner", "PrivateZone": True}
     networks = [{"VPCId": "vpc-1", "VPCRegion": "eu-central-1"}]
     zone["route53:GetHostedZone"] = {
@@ -68,7 +71,7 @@ def test_private_zone_lists_vpcs(zone: Any, read: Any) -> None:
     assert result.properties["VPCs"] == networks
 
 
-def test_missing_zone_marks_zone_and_records_deleted(responses: Any, read: Any) -> None:
+def test_missing_zone_marks_zone_and_records_deleted(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("route53:GetHostedZone", "NoSuchHostedZone", status=404)
     responses.add_error("route53:ListResourceRecordSets", "NoSuchHostedZone", status=404)
 
@@ -76,7 +79,7 @@ def test_missing_zone_marks_zone_and_records_deleted(responses: Any, read: Any) 
     assert read("AWS::Route53::RecordSet", RECORD) == DeletedResource()
 
 
-def test_record_identity_comes_from_state(responses: Any, read: Any) -> None:
+def test_record_identity_comes_from_state(responses: StubResponses, read: ResourceReader) -> None:
     responses["route53:ListResourceRecordSets"] = build_list_response(build_a_record("192.0.2.1", Weight=10))
 
     result = read("AWS::Route53::RecordSet", RECORD, {"Name": "WWW.example.com", "Type": "A"})
@@ -93,7 +96,7 @@ def test_record_identity_comes_from_state(responses: Any, read: Any) -> None:
     )
 
 
-def test_alias_has_no_records_or_ttl(responses: Any, read: Any) -> None:
+def test_alias_has_no_records_or_ttl(responses: StubResponses, read: ResourceReader) -> None:
     alias = {"DNSName": "lb.example.", "HostedZoneId": "Z2", "EvaluateTargetHealth": False}
     responses["route53:ListResourceRecordSets"] = build_list_response({"AliasTarget": alias})
 
@@ -102,7 +105,7 @@ def test_alias_has_no_records_or_ttl(responses: Any, read: Any) -> None:
     )
 
 
-def test_wildcard_is_escaped(responses: Any, read: Any) -> None:
+def test_wildcard_is_escaped(responses: StubResponses, read: ResourceReader) -> None:
     responses["route53:ListResourceRecordSets"] = {
         "ResourceRecordSets": [{"Name": r"\052.example.com.", "Type": "A", **build_a_record("192.0.2.1")}]
     }
@@ -114,7 +117,7 @@ def test_wildcard_is_escaped(responses: Any, read: Any) -> None:
 
 @pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}])
 def test_list_that_starts_at_another_record_means_deleted(
-    responses: Any, read: Any, other: dict[str, Any]
+    responses: StubResponses, read: ResourceReader, other: dict[str, Any]
 ) -> None:
     responses["route53:ListResourceRecordSets"] = build_list_response(
         {**build_a_record("192.0.2.1"), **other}
@@ -123,7 +126,9 @@ def test_list_that_starts_at_another_record_means_deleted(
     assert read("AWS::Route53::RecordSet", RECORD) == DeletedResource()
 
 
-def test_weighted_record_is_selected_by_set_identifier(responses: Any, read: Any) -> None:
+def test_weighted_record_is_selected_by_set_identifier(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     blue = build_a_record("192.0.2.1", SetIdentifier="blue")
     green = build_a_record("192.0.2.2", SetIdentifier="green")
     responses["route53:ListResourceRecordSets"] = build_list_response(blue, green)
@@ -136,7 +141,7 @@ def test_weighted_record_is_selected_by_set_identifier(responses: Any, read: Any
     assert read("AWS::Route53::RecordSet", RECORD, {"SetIdentifier": "red"}) == DeletedResource()
 
 
-def test_zone_is_resolved_by_name(responses: Any, read: Any) -> None:
+def test_zone_is_resolved_by_name(responses: StubResponses, read: ResourceReader) -> None:
     responses["route53:ListHostedZonesByName"] = {
         "HostedZones": [{"Id": f"/hostedzone/{ZONE}", "Name": "Example.com."}]
     }
@@ -151,7 +156,7 @@ def test_zone_is_resolved_by_name(responses: Any, read: Any) -> None:
     assert read("AWS::Route53::RecordSet", "www.example.com", template) == DeletedResource()
 
 
-def test_record_without_zone_or_type_is_unsupported(responses: Any, read: Any) -> None:
+def test_record_without_zone_or_type_is_unsupported(responses: StubResponses, read: ResourceReader) -> None:
     assert isinstance(read("AWS::Route53::RecordSet", "www.example.com"), UnsupportedResource)
     assert isinstance(read("AWS::Route53::RecordSet", "www.example.com", {"Type": "A"}), UnsupportedResource)
 
@@ -159,7 +164,9 @@ def test_record_without_zone_or_type_is_unsupported(responses: Any, read: Any) -
 @pytest.mark.parametrize(
     ("code", "action"), [("AccessDenied", "route53:ListResourceRecordSets"), ("Throttling", "")]
 )
-def test_record_that_cannot_be_read_is_not_deleted(responses: Any, read: Any, code: str, action: str) -> None:
+def test_record_that_cannot_be_read_is_not_deleted(
+    responses: StubResponses, read: ResourceReader, code: str, action: str
+) -> None:
     responses.add_error("route53:ListResourceRecordSets", code)
 
     result = read("AWS::Route53::RecordSet", RECORD)

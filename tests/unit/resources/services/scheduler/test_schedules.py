@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 SCHEDULE = "AWS::Scheduler::Schedule"
 
@@ -18,19 +19,23 @@ def get_properties(result: Any) -> Any:
 
 
 @pytest.mark.parametrize(("template", "group"), [({}, "default"), ({"GroupName": "nightly"}, "nightly")])
-def test_group_comes_from_template(responses: Any, read: Any, template: dict[str, Any], group: str) -> None:
+def test_group_comes_from_template(
+    responses: StubResponses, read: ResourceReader, template: dict[str, Any], group: str
+) -> None:
     responses["scheduler:GetSchedule"] = {"Name": "backup"}
     read(SCHEDULE, "backup", template)
     assert responses.get_requests("scheduler:GetSchedule") == [{"Name": "backup", "GroupName": group}]
 
 
-def test_default_group_is_omitted_unless_declared(responses: Any, read: Any) -> None:
+def test_default_group_is_omitted_unless_declared(responses: StubResponses, read: ResourceReader) -> None:
     responses["scheduler:GetSchedule"] = {"Name": "backup", "GroupName": "default"}
     assert get_properties(read(SCHEDULE, "backup")) == {"Name": "backup"}
     assert get_properties(read(SCHEDULE, "backup", {"GroupName": "default"}))["GroupName"] == "default"
 
 
-def test_times_and_ecs_targets_have_cloudformation_spelling(responses: Any, read: Any) -> None:
+def test_times_and_ecs_targets_have_cloudformation_spelling(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     ecs = {
         "TaskDefinitionArn": "task",
         "NetworkConfiguration": {"awsvpcConfiguration": {"Subnets": ["subnet-1"]}},

@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from driftwarden.core.model import LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ARN = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:app-AbCdEf"
 SECRET = "AWS::SecretsManager::Secret"
 
 
-def test_minimal_secret_is_read(responses: Any, read: Any) -> None:
+def test_minimal_secret_is_read(responses: StubResponses, read: ResourceReader) -> None:
     responses["secretsmanager:DescribeSecret"] = {"Name": "app"}
     assert read(SECRET, ARN) == LiveResource(
         {"Name": "app", "Description": "", "KmsKeyId": "", "ReplicaRegions": [], "Tags": []}
     )
 
 
-def test_replicas_have_only_region_and_key(responses: Any, read: Any) -> None:
+def test_replicas_have_only_region_and_key(responses: StubResponses, read: ResourceReader) -> None:
     responses["secretsmanager:DescribeSecret"] = {
         "Name": "app",
         "ReplicationStatus": [
@@ -33,7 +32,7 @@ def test_replicas_have_only_region_and_key(responses: Any, read: Any) -> None:
     ]
 
 
-def test_value_of_secret_is_never_requested(responses: Any, read: Any) -> None:
+def test_value_of_secret_is_never_requested(responses: StubResponses, read: ResourceReader) -> None:
     responses["secretsmanager:DescribeSecret"] = {"Name": "app"}
     read(SECRET, ARN)
     assert [name for name, _ in responses.calls] == ["secretsmanager:DescribeSecret"]

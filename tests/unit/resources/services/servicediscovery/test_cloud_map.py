@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 NAMESPACES = ["HttpNamespace", "PrivateDnsNamespace", "PublicDnsNamespace"]
 SERVICE = "AWS::ServiceDiscovery::Service"
 
 
 @pytest.fixture
-def cloud_map(responses: Any) -> Any:
+def cloud_map(responses: StubResponses) -> Any:
     dns = {"DnsProperties": {"HostedZoneId": "Z1", "SOA": {"TTL": 60}}}
     responses["servicediscovery:GetNamespace"] = {
         "Namespace": {"Name": "local", "Arn": "arn:ns", "Properties": dns, "ServiceCount": 1}
@@ -27,7 +28,7 @@ def cloud_map(responses: Any) -> Any:
 
 
 @pytest.mark.parametrize("kind", ["PrivateDnsNamespace", "PublicDnsNamespace"])
-def test_dns_namespace_has_time_to_live(cloud_map: Any, read: Any, kind: str) -> None:
+def test_dns_namespace_has_time_to_live(cloud_map: Any, read: ResourceReader, kind: str) -> None:
     assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == LiveResource(
         {
             "Name": "local",
@@ -38,20 +39,20 @@ def test_dns_namespace_has_time_to_live(cloud_map: Any, read: Any, kind: str) ->
     )
 
 
-def test_http_namespace_has_no_dns_properties(cloud_map: Any, read: Any) -> None:
-    assert "Properties" not in read("AWS::ServiceDiscovery::HttpNamespace", "ns-1").properties
+def test_http_namespace_has_no_dns_properties(cloud_map: Any, read: ResourceReader) -> None:
+    assert "Properties" not in assert_live(read("AWS::ServiceDiscovery::HttpNamespace", "ns-1"))
 
 
 @pytest.mark.parametrize("kind", NAMESPACES)
-def test_only_namespace_not_found_means_deleted(cloud_map: Any, read: Any, kind: str) -> None:
+def test_only_namespace_not_found_means_deleted(cloud_map: Any, read: ResourceReader, kind: str) -> None:
     cloud_map.add_error("servicediscovery:ListTagsForResource", "ResourceNotFoundException")
-    assert "Tags" not in read(f"AWS::ServiceDiscovery::{kind}", "ns-1").properties
+    assert "Tags" not in assert_live(read(f"AWS::ServiceDiscovery::{kind}", "ns-1"))
 
     cloud_map.add_error("servicediscovery:GetNamespace", "NamespaceNotFound")
     assert read(f"AWS::ServiceDiscovery::{kind}", "ns-1") == DeletedResource()
 
 
-def test_service_is_read(cloud_map: Any, read: Any) -> None:
+def test_service_is_read(cloud_map: Any, read: ResourceReader) -> None:
     assert read(SERVICE, "srv-1") == LiveResource(
         {
             "Name": "api",

@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 NAME = "/app/limit"
 PARAMETER = "AWS::SSM::Parameter"
 
 
 @pytest.fixture
-def parameter(responses: Any) -> Any:
+def parameter(responses: StubResponses) -> Any:
     responses["ssm:GetParameter"] = {"Parameter": {"Name": NAME, "Type": "String", "Value": "10"}}
     responses["ssm:DescribeParameters"] = {"Parameters": [{"Name": NAME, "Tier": "Standard"}]}
     responses["ssm:ListTagsForResource"] = {"TagList": []}
@@ -25,7 +26,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_minimal_parameter_is_read(parameter: Any, read: Any) -> None:
+def test_minimal_parameter_is_read(parameter: Any, read: ResourceReader) -> None:
     assert get_properties(read(PARAMETER, NAME)) == {
         "Name": NAME,
         "Type": "String",
@@ -38,19 +39,19 @@ def test_minimal_parameter_is_read(parameter: Any, read: Any) -> None:
     }
 
 
-def test_secure_value_is_never_decrypted(parameter: Any, read: Any) -> None:
+def test_secure_value_is_never_decrypted(parameter: Any, read: ResourceReader) -> None:
     read(PARAMETER, NAME)
     assert parameter.get_requests("ssm:GetParameter") == [{"Name": NAME, "WithDecryption": False}]
 
 
-def test_tags_are_sorted_map(parameter: Any, read: Any) -> None:
+def test_tags_are_sorted_map(parameter: Any, read: ResourceReader) -> None:
     tags = [{"Key": "b", "Value": "1"}, {"Key": "aws:x", "Value": "2"}, {"Key": "B", "Value": "3"}]
     parameter["ssm:ListTagsForResource"] = {"TagList": tags}
     result = get_properties(read(PARAMETER, NAME))["Tags"]
     assert list(result.items()) == [("B", "3"), ("b", "1")]
 
 
-def test_policies_are_parsed_where_they_are_json(parameter: Any, read: Any) -> None:
+def test_policies_are_parsed_where_they_are_json(parameter: Any, read: ResourceReader) -> None:
     policies = [
         {"PolicyText": '{"Type": "Expiration"}'},
         {"PolicyText": "later"},
@@ -60,7 +61,7 @@ def test_policies_are_parsed_where_they_are_json(parameter: Any, read: Any) -> N
     assert get_properties(read(PARAMETER, NAME))["Policies"] == [{"Type": "Expiration"}, "later"]
 
 
-def test_empty_page_is_skipped(parameter: Any, read: Any) -> None:
+def test_empty_page_is_skipped(parameter: Any, read: ResourceReader) -> None:
     parameter["ssm:DescribeParameters"] = [
         {"Parameters": [], "NextToken": "more"},
         {"Parameters": [{"Name": NAME, "Description": "a limit"}]},
@@ -68,11 +69,11 @@ def test_empty_page_is_skipped(parameter: Any, read: Any) -> None:
     assert get_properties(read(PARAMETER, NAME))["Description"] == "a limit"
 
 
-def test_tags_that_are_not_found_are_omitted(parameter: Any, read: Any) -> None:
+def test_tags_that_are_not_found_are_omitted(parameter: Any, read: ResourceReader) -> None:
     parameter.add_error("ssm:ListTagsForResource", "InvalidResourceId")
     assert "Tags" not in get_properties(read(PARAMETER, NAME))
 
 
-def test_throttled_description_is_unreadable(parameter: Any, read: Any) -> None:
+def test_throttled_description_is_unreadable(parameter: Any, read: ResourceReader) -> None:
     parameter.add_error("ssm:DescribeParameters", "ThrottlingException")
     assert isinstance(read(PARAMETER, NAME), ReadFailure)

@@ -7,13 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure
+from tests.support.resources.responses import ResourceReader, StubResponses
 
 ARN = "arn:aws:states:eu-central-1:111122223333:stateMachine:flow"
 MACHINE = "AWS::StepFunctions::StateMachine"
 
 
 @pytest.fixture
-def machine(responses: Any) -> Any:
+def machine(responses: StubResponses) -> Any:
     responses["stepfunctions:DescribeStateMachine"] = {
         "name": "flow",
         "type": "STANDARD",
@@ -29,7 +30,7 @@ def get_properties(result: Any) -> Any:
     return result.properties
 
 
-def test_minimal_state_machine_is_read(machine: Any, read: Any) -> None:
+def test_minimal_state_machine_is_read(machine: Any, read: ResourceReader) -> None:
     assert get_properties(read(MACHINE, ARN)) == {
         "StateMachineName": "flow",
         "StateMachineType": "STANDARD",
@@ -42,7 +43,7 @@ def test_minimal_state_machine_is_read(machine: Any, read: Any) -> None:
     }
 
 
-def test_configurations_have_cloudformation_spelling(machine: Any, read: Any) -> None:
+def test_configurations_have_cloudformation_spelling(machine: Any, read: ResourceReader) -> None:
     log_group = {"cloudWatchLogsLogGroup": {"logGroupArn": "arn:logs"}}
     machine["stepfunctions:DescribeStateMachine"].update(
         loggingConfiguration={"level": "ALL", "includeExecutionData": True, "destinations": [log_group, {}]},
@@ -62,13 +63,13 @@ def test_configurations_have_cloudformation_spelling(machine: Any, read: Any) ->
     }
 
 
-def test_machine_whose_tags_are_not_found_still_exists(machine: Any, read: Any) -> None:
+def test_machine_whose_tags_are_not_found_still_exists(machine: Any, read: ResourceReader) -> None:
     machine.add_error("stepfunctions:ListTagsForResource", "ResourceNotFound")
     assert get_properties(read(MACHINE, ARN))["StateMachineName"] == "flow"
 
 
 @pytest.mark.parametrize("operation", ["DescribeStateMachine", "ListTagsForResource"])
-def test_denied_call_names_missing_permission(machine: Any, read: Any, operation: str) -> None:
+def test_denied_call_names_missing_permission(machine: Any, read: ResourceReader, operation: str) -> None:
     machine.add_error(f"stepfunctions:{operation}", "AccessDeniedException")
     result = read(MACHINE, ARN)
     assert isinstance(result, ReadFailure)

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import LiveResource, UnsupportedResource
+from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
 
 WEB_ACL = "AWS::WAFv2::WebACL"
 ARN = "arn:aws:wafv2:eu-central-1:111122223333:regional/webacl/shop/id-1"
@@ -15,7 +16,7 @@ GLOBAL_ARN = "arn:aws:wafv2:us-east-1:111122223333:global/webacl/shop/id-1"
 
 
 @pytest.fixture
-def acl(responses: Any) -> Any:
+def acl(responses: StubResponses) -> Any:
     responses["wafv2:GetWebACL"] = {
         "WebACL": {"Name": "shop", "DefaultAction": {"Allow": {}}, "Capacity": 1, "Id": "id-1"}
     }
@@ -25,14 +26,16 @@ def acl(responses: Any) -> Any:
     return responses
 
 
-def read_statement(acl: Any, read: Any, live: dict[str, Any], declared: dict[str, Any] | None = None) -> Any:
+def read_statement(
+    acl: Any, read: ResourceReader, live: dict[str, Any], declared: dict[str, Any] | None = None
+) -> Any:
     acl["wafv2:GetWebACL"]["WebACL"]["Rules"] = [{"Name": "r", "Priority": 0, "Statement": live}]
     rules = [] if declared is None else [{"Statement": declared}]
-    (rule,) = read(WEB_ACL, ARN, {"Rules": rules}).properties["Rules"]
+    (rule,) = assert_live(read(WEB_ACL, ARN, {"Rules": rules}))["Rules"]
     return rule["Statement"]
 
 
-def test_web_acl_is_read(acl: Any, read: Any) -> None:
+def test_web_acl_is_read(acl: Any, read: ResourceReader) -> None:
     assert read(WEB_ACL, ARN) == LiveResource(
         {
             "Name": "shop",
@@ -48,12 +51,12 @@ def test_web_acl_is_read(acl: Any, read: Any) -> None:
     assert acl.get_requests("wafv2:GetWebACL") == [{"Name": "shop", "Scope": "REGIONAL", "Id": "id-1"}]
 
 
-def test_global_arn_uses_cloudfront_scope(acl: Any, read: Any) -> None:
-    assert read(WEB_ACL, GLOBAL_ARN).properties["Scope"] == "CLOUDFRONT"
+def test_global_arn_uses_cloudfront_scope(acl: Any, read: ResourceReader) -> None:
+    assert assert_live(read(WEB_ACL, GLOBAL_ARN))["Scope"] == "CLOUDFRONT"
     assert acl.get_requests("wafv2:GetWebACL")[0]["Scope"] == "CLOUDFRONT"
 
 
-def test_non_arn_id_is_unsupported(acl: Any, read: Any) -> None:
+def test_non_arn_id_is_unsupported(acl: Any, read: ResourceReader) -> None:
     assert isinstance(read(WEB_ACL, "shop"), UnsupportedResource)
 
 
@@ -70,7 +73,7 @@ def test_non_arn_id_is_unsupported(acl: Any, read: Any) -> None:
     ],
 )
 def test_search_string_follows_template_encoding(
-    acl: Any, read: Any, result: bytes, declared: Any, expected: Any
+    acl: Any, read: ResourceReader, result: bytes, declared: Any, expected: Any
 ) -> None:
     live = {"ByteMatchStatement": {"SearchString": result, "PositionalConstraint": "EXACTLY"}}
     template = None if declared is None else {"ByteMatchStatement": declared}
@@ -78,7 +81,7 @@ def test_search_string_follows_template_encoding(
     assert created == {"ByteMatchStatement": {"PositionalConstraint": "EXACTLY", **expected}}
 
 
-def test_statements_are_converted_at_every_depth(acl: Any, read: Any) -> None:
+def test_statements_are_converted_at_every_depth(acl: Any, read: ResourceReader) -> None:
     match = {"ByteMatchStatement": {"SearchString": b"x"}}
     declared = {"OrStatement": {"Statements": [{}, {"ByteMatchStatement": {"SearchStringBase64": "eA=="}}]}}
     live = {"OrStatement": {"Statements": [{"IPSetReferenceStatement": {"ARN": "arn:ips"}}, match]}}
@@ -101,7 +104,7 @@ def test_statements_are_converted_at_every_depth(acl: Any, read: Any) -> None:
     }
 
 
-def test_acl_whose_tags_are_not_found_still_exists(acl: Any, read: Any) -> None:
+def test_acl_whose_tags_are_not_found_still_exists(acl: Any, read: ResourceReader) -> None:
     acl.add_error("wafv2:ListTagsForResource", "WAFNonexistentItemException")
 
-    assert "Tags" not in read(WEB_ACL, ARN).properties
+    assert "Tags" not in assert_live(read(WEB_ACL, ARN))
