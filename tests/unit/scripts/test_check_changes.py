@@ -4,37 +4,46 @@ from __future__ import annotations
 
 import pytest
 
-from scripts.check_changes import ROOT, SUITES, TESTS, find_related_tests, find_suites, find_tests
+from scripts.check_changes import find_related_tests
+from tests.support.paths import ROOT
+
+CORE = "functions/driftwarden"
 
 
-def test_every_module_selects_behaviour_tests() -> None:
-    modules = [path for name in ("functions", "infra") for path in (ROOT / name).rglob("*.py")]
-    assert [path for path in modules if not find_suites(path)] == []
-
-
-def test_every_core_package_has_its_own_suites() -> None:
-    packages = {
-        f"driftwarden/{path.parent.name}" for path in ROOT.glob("functions/driftwarden/*/__init__.py")
-    }
-    assert packages - SUITES.keys() == set()
-
-
-def test_listed_packages_and_suites_exist() -> None:
-    assert [
-        name for name in SUITES if not ((ROOT / name).exists() or (ROOT / "functions" / name).exists())
-    ] == []
-    assert [
-        prefix for prefixes in SUITES.values() for prefix in prefixes.split() if not find_tests(prefix)
-    ] == []
+def test_every_package_selects_tests_for_a_new_module() -> None:
+    packages = {path.parent for name in ("functions", "infra") for path in (ROOT / name).rglob("__init__.py")}
+    packages.remove(ROOT / CORE)  # It contains only the version.
+    assert [package for package in packages if not find_related_tests(package / "new_module.py")] == []
 
 
 @pytest.mark.parametrize(
     ("module", "test"),
     [
-        ("findings/evidence.py", "handlers/alerts/test_alert_sequences.py"),
-        ("scan/snapshots/deployments.py", "handlers/test_deploys.py"),
-        ("compare/severity/rules/network.py", "registry/test_severity_rules.py"),
+        (f"{CORE}/scan/snapshots/store.py", "unit/scan/snapshots/test_captures.py"),
+        (f"{CORE}/scan/snapshots/open_findings/checker.py", "integration/scan/snapshots/test_deploys.py"),
+        (f"{CORE}/resources/services/sqs.py", "integration/resources/services/test_sqs_and_sns.py"),
+        (f"{CORE}/resources/services/sqs.py", "unit/resources/test_declarations.py"),
+        (f"{CORE}/version.py", "integration/infra/test_release.py"),
+        ("functions/plan_revert/new_module.py", "integration/gate/test_alert_to_revert.py"),
+        ("infra/config/cron.py", "integration/infra/test_cron.py"),
+        ("tests/support/gate/harness.py", "integration/gate/test_votes.py"),
+        ("tests/unit/state/conftest.py", "unit/state/test_lock.py"),
+        ("tests/unit/state/test_lock.py", "unit/state/test_lock.py"),
     ],
 )
-def test_module_that_no_test_imports_selects_the_tests_of_its_callers(module: str, test: str) -> None:
-    assert TESTS / test in find_related_tests(ROOT / "functions/driftwarden" / module, {})
+def test_module_selects_related_test(module: str, test: str) -> None:
+    assert ROOT / "tests" / test in find_related_tests(ROOT / module)
+
+
+@pytest.mark.parametrize(
+    ("module", "test"),
+    [
+        (f"{CORE}/scan/snapshots/store.py", "unit/scan/read/test_scheduler.py"),
+        (f"{CORE}/resources/services/sqs.py", "integration/resources/services/test_rds.py"),
+        ("tests/conftest.py", "e2e/test_fleet.py"),
+    ],
+)
+def test_module_does_not_select_other_test(module: str, test: str) -> None:
+    path = ROOT / "tests" / test
+    assert path.exists()
+    assert path not in find_related_tests(ROOT / module)
