@@ -1,0 +1,40 @@
+"""The tests mirror the packages, and share code only through `tests/support`."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.support.paths import ROOT
+
+TESTS = ROOT / "tests"
+IMPORT_OF_TESTS = re.compile(
+    r"^\s*(?:from|import) tests\.(?:unit|integration|e2e|conftest|benchmarks\.test_)", re.MULTILINE
+)
+FOLDERS_WITHOUT_A_PACKAGE = {"cli/cdkd_conformance"}
+
+
+def is_package_or_module(name: Path) -> bool:
+    """Return whether a path such as `scan/snapshots`, `scan_stack` or `infra` names code."""
+    paths = [folder / name for folder in (ROOT / "functions/driftwarden", ROOT / "functions", ROOT)]
+    return any(path.is_dir() or path.with_suffix(".py").is_file() for path in paths)
+
+
+def test_nothing_imports_a_test_module_or_a_conftest() -> None:
+    modules = TESTS.rglob("*.py")
+    importers = [path for path in modules if IMPORT_OF_TESTS.search(path.read_text(encoding="utf-8"))]
+    assert importers == [], "Move the shared code to tests/support."
+
+
+def test_every_test_is_in_a_folder_that_make_runs() -> None:
+    folders = {path.relative_to(TESTS).parts[0] for path in TESTS.rglob("test_*.py")}
+    assert folders == {"unit", "integration", "e2e", "benchmarks"}
+
+
+@pytest.mark.parametrize("level", ["unit", "integration"])
+def test_folders_are_named_after_packages(level: str) -> None:
+    folders = {path.parent.relative_to(TESTS / level) for path in (TESTS / level).rglob("test_*.py")}
+    unknown = {folder.as_posix() for folder in folders if not is_package_or_module(folder)}
+    assert unknown <= FOLDERS_WITHOUT_A_PACKAGE
