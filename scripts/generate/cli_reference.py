@@ -12,7 +12,7 @@ import click
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.cli.examples import EXIT_STATUSES, format_examples
-from driftwarden.cli.help_sections import COMMAND_SECTIONS
+from driftwarden.cli.help import COMMAND_SECTIONS
 from driftwarden.cli.main import INTERRUPTED, program
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, StackRef, StateOrigin

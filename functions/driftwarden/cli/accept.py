@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from driftwarden.cli.help_sections import SectionedCommand
+from driftwarden.cli.help import SectionedCommand
 from driftwarden.cli.options import (
     create_session,
     scanner_data_options,
@@ -26,7 +26,7 @@ def accept(**options: Any) -> int:
     If the value changes again, you get a new finding. The template stays as it is, so a deploy can overwrite
     the value. To put the value in the template, use `keep`.
     """
-    from driftwarden.cli.commands.accept import run_accept
+    from driftwarden.cli.commands.accept.run import run_accept
 
     if not (options["withdraw"] or options["reason"].strip()):
         raise UsageError("Say why the change stays: add --reason TEXT.")

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import (
     account_option,
     connection_options,
@@ -18,6 +17,7 @@ from driftwarden.cli.options import (
     source_option,
     stack_regions_option,
 )
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.stack_query import StackQuery
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def init(**options: Any) -> int:
     The file lists the secrets that the stacks reference, for you to review. The command reads no secret
     value, and never overwrites a file.
     """
-    from driftwarden.cli.commands.init import write_config
+    from driftwarden.cli.commands.init.run import write_config
 
     path = options["output"] or Path("infra" if Path("infra").is_dir() else ".", "watched-stacks.toml")
     write_config(create_session(options), path)
@@ -72,7 +72,7 @@ def scan(redactor: Redactor, /, *, names: tuple[str, ...], deployment: str, **op
 
     `status` shows the results at once. Alerts follow within a few minutes.
     """
-    from driftwarden.cli.commands.scan_now import scan_now
+    from driftwarden.cli.commands.scan.run import scan_now
     from driftwarden.fleet.deployment import find_deployment
 
     out = ConsoleOutput(json=options["as_json"], redactor=redactor)
@@ -95,7 +95,7 @@ def doctor(
 
     It changes nothing. Each warning or failure is followed by its fix.
     """
-    from driftwarden.cli.commands.doctor import print_checks, run_checks
+    from driftwarden.cli.commands.doctor.run import print_checks, run_checks
 
     checks = run_checks(Clients(profile=profile), deployment, send_test=send_test)
     return print_checks(checks, ConsoleOutput(json=as_json, redactor=redactor))

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from driftwarden.cli.help_sections import SectionedCommand
+from driftwarden.cli.help import SectionedCommand
 from driftwarden.cli.options import (
     create_session,
     ignore_file_option,
@@ -43,7 +43,7 @@ def keep(**options: Any) -> int:
     It prints a diff of your template file, and applies it if you add --write. For a CDK app, it prints the
     construct and the value to set. It changes nothing in AWS. With a finding's id, it keeps only that value.
     """
-    from driftwarden.cli.commands.keep import run_keep
+    from driftwarden.cli.commands.keep.run import run_keep
 
     if is_finding_id(options["stack"]):
         options["only"] += (options["stack"],)

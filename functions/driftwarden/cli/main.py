@@ -14,12 +14,11 @@ import click
 from driftwarden.aws.error_codes import describe_credential_error
 from driftwarden.aws.file_limit import raise_file_limit
 from driftwarden.cli.accept import accept
-from driftwarden.cli.commands.session import FAILED
-from driftwarden.cli.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.deployment import doctor, init, scan
 from driftwarden.cli.examples import add_epilogs, completion
-from driftwarden.cli.help_sections import SectionedCommand, SectionedGroup
+from driftwarden.cli.help import SectionedCommand, SectionedGroup
 from driftwarden.cli.keep import keep
+from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.options import (
     account_option,
     connection_options,
@@ -32,10 +31,11 @@ from driftwarden.cli.options import (
     reports_option,
     stack_regions_option,
 )
+from driftwarden.cli.output.console import ConsoleOutput, escape_unencodable_output
 from driftwarden.cli.predeploy import predeploy
 from driftwarden.cli.revert import revert
 from driftwarden.cli.rules import ignore, rules
-from driftwarden.cli.stack_search import StackSearch
+from driftwarden.cli.session import FAILED
 from driftwarden.cli.triage import history, status
 from driftwarden.core.errors import DriftwardenError, UsageError, summarize_error
 from driftwarden.core.exit_codes import INCOMPLETE
@@ -160,7 +160,7 @@ def drift(**options: Any) -> int:
     In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
     stack, only changed values, deleted resources and critical findings do, unless you add --strict.
     """
-    from driftwarden.cli.commands.drift import run_drift
+    from driftwarden.cli.commands.drift.run import run_drift
 
     _check_drift_options(options)
     if options["why"]:  # The earlier form of `explain --verbose`.
@@ -205,7 +205,7 @@ def explain(**options: Any) -> int:
     If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
     or did not alert.
     """
-    from driftwarden.cli.commands.explain import run_explain
+    from driftwarden.cli.commands.explain.run import run_explain
 
     return run_explain(create_session(options))
 
@@ -229,7 +229,7 @@ program.add_command(
 @connection_options
 def permissions(*, stack: str, revert: bool, **options: Any) -> int:
     """Print the least-privilege IAM policy for scanning a stack."""
-    from driftwarden.cli.commands.permissions import print_permissions
+    from driftwarden.cli.commands.permissions.run import print_permissions
 
     search = StackSearch(create_session(options), [stack])
     ref = search.select_one(stack)
@@ -244,7 +244,7 @@ def types(*, names: tuple[str, ...]) -> int:
     It also lists the API operations and IAM actions that read and revert the type, and the properties that
     are not read. It needs no credentials. Without a name, it lists the types that have special handling.
     """
-    from driftwarden.cli.type_facts import format_type_support
+    from driftwarden.cli.commands.types.support import format_type_support
     from driftwarden.resources.registry import list_types
 
     for name in names or (spec.name for spec in list_types()):

@@ -13,9 +13,9 @@ import click
 from click.core import ParameterSource
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.commands.session import CommandSession
-from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import REGION_PATTERN, SeverityLevel, SourceKind

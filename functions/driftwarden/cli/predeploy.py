@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from driftwarden.cli.help_sections import SectionedCommand
+from driftwarden.cli.help import SectionedCommand
 from driftwarden.cli.options import (
     create_session,
     fail_on_option,
@@ -52,7 +52,7 @@ def predeploy(**options: Any) -> int:
     deployed, live and new values, and what the deploy would do to the edit. Accepted and ignored findings are
     included. It changes nothing in AWS.
     """
-    from driftwarden.cli.commands.predeploy import run_predeploy
+    from driftwarden.cli.commands.predeploy.run import run_predeploy
 
     if options["change_set"]:
         options["source"] = options["source"] or SourceKind.CLOUDFORMATION

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.console import ConsoleOutput
 from driftwarden.cli.options import deployment_options, source_option, stack_region_option
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.names import format_count
 from driftwarden.secrets import Redactor
@@ -68,7 +68,7 @@ def request(client: ApprovalClient, out: ConsoleOutput, /, *, names: tuple[str, 
     Nothing changes until the plan is approved. The plan leaves out a write that may reopen access or lose
     data, unless you name its finding's id. A CDK construct path in place of STACK selects that construct.
     """
-    from driftwarden.cli.commands.revert_targets import build_selection
+    from driftwarden.cli.commands.revert.selection import build_selection
     from driftwarden.gate.documents import SHORT_ID_LENGTH
 
     response = client.request(build_selection(client, names, options), options["reason"])

@@ -33,7 +33,7 @@ def show(**options: Any) -> int:
 
     Do not delete its `driftwarden-version` comment. `rules store` uses it to detect someone else's change.
     """
-    from driftwarden.cli.commands.rules import show_rules
+    from driftwarden.cli.commands.rules.run import show_rules
 
     return show_rules(create_session(options))
 
@@ -44,7 +44,7 @@ def show(**options: Any) -> int:
 @connection_options
 def validate(*, file: Path, **options: Any) -> int:
     """Check a rule file, without a request to AWS."""
-    from driftwarden.cli.commands.rules import validate_rules
+    from driftwarden.cli.commands.rules.run import validate_rules
 
     return validate_rules(create_session(options), file)
 
@@ -58,7 +58,7 @@ def store(*, file: Path, **options: Any) -> int:
 
     It refuses if someone has changed the stored file since you ran `rules show`.
     """
-    from driftwarden.cli.commands.rules import store_rules
+    from driftwarden.cli.commands.rules.run import store_rules
 
     return store_rules(create_session(options), file)
 
@@ -87,7 +87,7 @@ def ignore(**options: Any) -> int:
     For a pipeline or a scheduler, use --by with the name or ARN of its role. Anyone else's edit of the same
     properties then still alerts, and so does a critical value.
     """
-    from driftwarden.cli.commands.ignore import run_ignore
+    from driftwarden.cli.commands.ignore.run import run_ignore
 
     if options["withdraw"] and (options["reason"] or options["all_stacks"] or options["by"]):
         raise UsageError("--withdraw cannot be combined with --reason, --by or --all-stacks.")

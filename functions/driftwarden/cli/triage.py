@@ -63,7 +63,7 @@ def status(**options: Any) -> int:
     construct paths, finding ids or account ids. --verbose adds the values that could not be compared, the
     stacks without drift, and the stacks that are not watched.
     """
-    from driftwarden.cli.commands.status import print_status
+    from driftwarden.cli.commands.status.run import print_status
 
     return print_status(create_session(options))
 
@@ -87,6 +87,6 @@ def history(**options: Any) -> int:
     Name stacks (also deleted ones), patterns, CDK construct paths, finding ids or account ids. Without a name
     or a time, it prints the last 30 days of all stacks.
     """
-    from driftwarden.cli.commands.history import print_history
+    from driftwarden.cli.commands.history.run import print_history
 
     return print_history(create_session(options))

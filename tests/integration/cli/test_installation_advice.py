@@ -106,8 +106,8 @@ def test_only_advice_that_knows_the_installation_names_the_configuration_file() 
         path.relative_to(FUNCTIONS / "driftwarden").as_posix() for path in paths if has_message(path)
     } == {
         "core/installation.py",
-        "cli/commands/doctor_monitoring.py",
+        "cli/commands/doctor/monitoring.py",
         # `init` creates the configuration file.
-        "cli/commands/init.py",
+        "cli/commands/init/run.py",
         "cli/deployment.py",
     }

@@ -61,7 +61,7 @@ def run(
     run_scanner()
     monkeypatch.setattr(ApprovalClient, "from_deployment", Mock())
     monkeypatch.setattr(
-        "driftwarden.cli.commands.scan_now.invoke_scanner", lambda _, s: s.event | {"skipped": "busy"}
+        "driftwarden.cli.commands.scan.run.invoke_scanner", lambda _, s: s.event | {"skipped": "busy"}
     )
     return lambda command, argument: account.run(*command.format(argument).split())
 

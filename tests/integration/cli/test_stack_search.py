@@ -292,7 +292,7 @@ class TestExplainStoredFinding:
     ) -> None:
         error = StateError("Allow the caller cloudformation:DescribeStacks.")
         error.__cause__ = ClientError({"Error": {"Code": "AccessDenied"}}, "DescribeStacks")
-        monkeypatch.setattr("driftwarden.cli.commands.explain._scan", Mock(side_effect=error))
+        monkeypatch.setattr("driftwarden.cli.commands.explain.run._scan", Mock(side_effect=error))
         result = account.run("explain", finding, "--reports-bucket", "reports")
         assert result.err.endswith("not live values. Your credentials cannot read them.\n")
         assert "VisibilityTimeout: 30 -> 90" in result.out

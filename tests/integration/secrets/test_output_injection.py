@@ -13,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import (
     Finding,
     Gap,

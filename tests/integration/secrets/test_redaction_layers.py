@@ -110,7 +110,7 @@ PLAN_SITES = (
     "remediation/plan/planner.py:plan_resource",
     "remediation/plan/planner.py:_ResourcePlanner._redact",
 )
-PRINT_SITE = "cli/console.py:ConsoleOutput._print"
+PRINT_SITE = "cli/output/console.py:ConsoleOutput._print"
 INPUT_SITE = "runtime/gate.py:_redact_text"
 REASON_SITES = (INPUT_SITE, "plan_revert/handler.py:_plan")
 OUTCOME_SITES = (*REASON_SITES, "request_approval/events.py:format_execution_error")
@@ -120,16 +120,16 @@ CHANNELS = {
         invoke_drift("--json"),
         (
             FINDING_SITE,
-            "cli/console.py:ConsoleOutput.print_reports",
+            "cli/output/console.py:ConsoleOutput.print_reports",
         ),
     ),
     **{
         f"cli-format-{name}": OutputChannel(
             invoke_drift("--format", name, "--undeclared", "report"),
             (
-                "cli/commands/detect.py:_write_reports",
+                "cli/commands/drift/detect.py:_write_reports",
                 FINDING_SITE,
-                "cli/console.py:ConsoleOutput.print_reports",
+                "cli/output/console.py:ConsoleOutput.print_reports",
             ),
         )
         for name in FORMATS
@@ -146,7 +146,7 @@ CHANNELS = {
     "cli-library-log": OutputChannel(invoke_drift("--json"), (PRINT_SITE,), (), log_secret_from_library),
     "cli-read": OutputChannel(
         Invocation(lambda harness: {"read": harness.run_cli("read", STACK, "Spelled0")}),
-        ("cli/console.py:ConsoleOutput.print_json",),
+        ("cli/output/console.py:ConsoleOutput.print_json",),
         ("secrets/findings.py:_redact_value",),
     ),
     "stored-report": OutputChannel(invoke_scanner("s3 "), (FINDING_SITE, REPORT_SITE)),

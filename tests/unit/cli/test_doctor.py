@@ -13,7 +13,7 @@ import pytest
 from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.commands.doctor import run_checks
+from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome, StackRef
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, find_deployment
@@ -161,7 +161,7 @@ def test_shows_the_age_of_the_schemas(
     run: CliRunner, monkeypatch: pytest.MonkeyPatch, days: int, status: str
 ) -> None:
     taken = datetime.now(UTC).date() - timedelta(days=days)
-    monkeypatch.setattr("driftwarden.cli.commands.doctor.get_schema_date", lambda: taken)
+    monkeypatch.setattr("driftwarden.cli.commands.doctor.run.get_schema_date", lambda: taken)
     (check,) = (check for check in run("doctor", "--json").reports["checks"] if check["check"] == "schemas")
     assert check["status"] == status
     assert f"schemas of {taken}" in check["message"]

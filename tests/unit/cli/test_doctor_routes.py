@@ -10,8 +10,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.commands.doctor import run_checks
-from driftwarden.cli.commands.doctor_check import Check
+from driftwarden.cli.commands.doctor.check import Check
+from driftwarden.cli.commands.doctor.run import run_checks
 from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
 from tests.support.cli.stacks import CliRunner
 
@@ -36,7 +36,7 @@ def deployment(aws: None) -> None:
 
 @pytest.fixture(autouse=True)
 def _close_incident_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.cli.commands.doctor_delivery._INCIDENT_SECONDS", 0)
+    monkeypatch.setattr("driftwarden.cli.commands.doctor.delivery._INCIDENT_SECONDS", 0)
 
 
 def get_checks(clients: Clients | None = None, *, send_test: bool = False) -> dict[str, Check]:

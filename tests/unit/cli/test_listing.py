@@ -1,6 +1,6 @@
 """The layout of `status` and `history`."""
 
-from driftwarden.cli.listing import Entry, describe_location, format_entries
+from driftwarden.cli.output.listing import Entry, describe_location, format_entries
 
 
 def build_entry(text: str, stack: str, region: str) -> Entry:

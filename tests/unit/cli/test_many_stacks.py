@@ -10,8 +10,8 @@ from typing import Any, cast
 
 import pytest
 
-from driftwarden.cli.commands import scan_many
-from driftwarden.cli.commands.session import CommandSession
+from driftwarden.cli.commands.drift import scan_many
+from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.jobs import ProgressCallback

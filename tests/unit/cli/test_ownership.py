@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.output.console import ConsoleOutput
 from tests.support.cli.stacks import ACCOUNT, CliRunner, put_state
 from tests.support.cloudformation.fake import FakeCloudFormation
 

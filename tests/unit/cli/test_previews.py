@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.commands import scan_many
-from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.commands.drift import scan_many
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview

@@ -14,7 +14,7 @@ import boto3
 import botocore.client
 import pytest
 
-from driftwarden.cli.console import ConsoleOutput
+from driftwarden.cli.output.console import ConsoleOutput
 from tests.support.cli.stacks import (
     ACCOUNT,
     BUCKET,

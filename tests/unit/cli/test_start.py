@@ -19,7 +19,7 @@ LAZY_MODULES = {
 
 @pytest.fixture(scope="module")
 def loaded_modules() -> frozenset[str]:
-    program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.detect; print(*sys.modules)"
+    program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.drift.detect; print(*sys.modules)"
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     return frozenset(result.stdout.split())
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.cli.type_facts import list_unread_properties
+from driftwarden.cli.commands.types.support import list_unread_properties
 from driftwarden.resources.registry import list_types
 from scripts.generate import type_reference
 from tests.support.cli.stacks import CliRunner

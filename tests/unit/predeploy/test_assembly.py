@@ -80,7 +80,7 @@ def test_unusable_assembly_exits_2_before_any_request(
 def test_unexpected_error_exits_2(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, error: Exception
 ) -> None:
-    monkeypatch.setattr("driftwarden.cli.commands.predeploy.read_new_stacks", Mock(side_effect=error))
+    monkeypatch.setattr("driftwarden.cli.commands.predeploy.run.read_new_stacks", Mock(side_effect=error))
     result = invoke_cli(capsys, "predeploy", "cdk.out")
     assert (result.status, SECRET in result.output) == (2, False)
 

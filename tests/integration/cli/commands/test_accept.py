@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.cli.commands import accept as command
+from driftwarden.cli.commands.accept import run as command
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.core.finding_ids import compute_finding_id
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

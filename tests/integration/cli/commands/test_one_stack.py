@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli.commands.explain_stack import explain_stack
+from driftwarden.cli.commands.explain.stack import explain_stack
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, UsageError
 from driftwarden.core.model import SourceKind, StackId
@@ -50,7 +50,7 @@ def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
     outputs[CHAT_OUTPUT] = f"arn:aws:sns:us-east-1:{ACCOUNT}:chat"
     main = CloudFormationStack(name="Driftwarden", status="CREATE_COMPLETE", description="", outputs=outputs)
     monkeypatch.delenv("DRIFTWARDEN_REPORTS_BUCKET")
-    monkeypatch.setattr("driftwarden.cli.commands.explain.explain_stack", _explain_without_bucket)
+    monkeypatch.setattr("driftwarden.cli.commands.explain.run.explain_stack", _explain_without_bucket)
     monkeypatch.setattr(
         "driftwarden.fleet.deployment.find_deployment",
         lambda *_, **__: Deployment(clients=Clients(), main=main),
@@ -71,7 +71,7 @@ def explain(*arguments: str) -> str:
 def list_requested(monkeypatch: pytest.MonkeyPatch, *names: str) -> list[str]:
     """Return the stacks for which `scan` invokes a scanner."""
     monkeypatch.setattr(
-        "driftwarden.cli.commands.scan_now.invoke_scanner",
+        "driftwarden.cli.commands.scan.run.invoke_scanner",
         lambda _, scanner: scanner.event | {"skipped": "busy"},
     )
     return [result["name"] for result in json.loads(invoke("scan", *names, "--json").out)]
@@ -131,7 +131,7 @@ class TestScan:
         shops.edit("Shop1", VisibilityTimeout=5)
         shops.run()
         started = datetime(2020, 1, 1, tzinfo=UTC)
-        monkeypatch.setattr("driftwarden.cli.commands.scan_now._run_fleet", lambda *_: started)
+        monkeypatch.setattr("driftwarden.cli.commands.scan.run._run_fleet", lambda *_: started)
         results = json.loads(invoke("scan", "all", "--json").out)
         assert [item["name"] for item in results if "no confirmed subscriber" in item["message"]] == ["Shop1"]
 

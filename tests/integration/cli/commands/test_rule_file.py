@@ -431,7 +431,7 @@ class TestIgnoreCommand:
     ) -> None:
         self.tag(fleet, "Shop0")
         fleet.run()
-        monkeypatch.setattr("driftwarden.cli.console.ConsoleOutput.prompt", lambda *_: "n\n")
+        monkeypatch.setattr("driftwarden.cli.output.console.ConsoleOutput.prompt", lambda *_: "n\n")
         assert run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing").status == 1
         assert FILE not in fleet.account.objects
 

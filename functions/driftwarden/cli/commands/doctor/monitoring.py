@@ -1,0 +1,185 @@
+"""The `doctor` checks of everything between a schedule and the person who receives an alert."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import compress
+from typing import Final
+
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.cli.commands.doctor.check import Check, catch_errors
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.deployment_outputs import (
+    ALARMS_OUTPUT,
+    ALERTS_OUTPUT,
+    APPROVALS_OUTPUT,
+    CHAT_OUTPUT,
+    OUTCOMES_OUTPUT,
+    URGENT_OUTPUT,
+)
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.installation import Installation
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+
+_MAX_ALARM_NAMES: Final = 100
+"""The limit of `AlarmNames` in DescribeAlarms."""
+_MAX_WORKERS: Final = 2
+"""Lambda allows 15 control plane requests per second."""
+_MAX_LISTED_NAMES: Final = 5
+_LABEL_BY_OUTPUT: Final = {
+    ALERTS_OUTPUT: "alerts",
+    URGENT_OUTPUT: "urgent alerts",
+    CHAT_OUTPUT: "chat",
+    ALARMS_OUTPUT: "alarms",
+    APPROVALS_OUTPUT: "approvals",
+    OUTCOMES_OUTPUT: "outcomes",
+}
+
+
+def check_monitoring(deployment: Deployment) -> Iterator[Check]:
+    """Check the schedules, the functions' concurrency, the alarms and the subscriptions."""
+    resources = deployment.list_resources()
+    yield from catch_errors("schedules", _check_schedules(deployment))
+    yield from catch_errors("concurrency", _check_concurrency(deployment, resources["AWS::Lambda::Function"]))
+    yield from catch_errors("alarms", _check_alarms(deployment, resources["AWS::CloudWatch::Alarm"]))
+    topics, declared = resources["AWS::SNS::Topic"], len(resources["AWS::SNS::Subscription"])
+    yield from catch_errors("subscriptions", _check_subscriptions(deployment, topics, declared))
+
+
+def label_own_topics(deployment: Deployment, topics: Sequence[str]) -> dict[str, str]:
+    """Return a label for each of Driftwarden's topics, by ARN.
+
+    Args:
+        deployment: Supplies the outputs that name the topics.
+        topics: ARNs of all topics in its stacks. In a user's own CDK app, some belong to the application.
+    """
+    outputs, prefix = deployment.main.outputs, get_owner_topic_prefix(deployment.main.name)
+    labels = {outputs[key]: label for key, label in _LABEL_BY_OUTPUT.items() if key in outputs}
+    return labels | {arn: name for arn in topics if (name := arn.rpartition(":")[2]).startswith(prefix)}
+
+
+def _check_schedules(deployment: Deployment) -> Iterator[Check]:
+    pages = deployment.clients.get_paginator("scheduler", "list_schedules").paginate(State="ENABLED")
+    scheduled = set(pages.search("Schedules[].Target.Arn"))
+    targets: list[ScanTarget] = [
+        *deployment.list_targets(StackScanTarget),
+        *deployment.list_targets(FleetScanTarget),
+    ]
+    if stopped := [target.name for target in targets if target.arn not in scheduled]:
+        message = f"No enabled schedule starts the scans of {join_names(stopped, _MAX_LISTED_NAMES)}."
+        yield Check("fail", "schedules", message, "Enable or restore them in EventBridge Scheduler.")
+    else:
+        yield Check("ok", "schedules", f"{len(targets)} enabled.")
+
+
+def _check_concurrency(deployment: Deployment, functions: Sequence[str]) -> Iterator[Check]:
+    client = deployment.clients.retrying_client("lambda")
+
+    def is_stopped(name: str) -> bool:
+        response = client.get_function_concurrency(FunctionName=name)
+        return response.get("ReservedConcurrentExecutions") == 0
+
+    if stopped := list(compress(functions, map_concurrently(is_stopped, functions, _MAX_WORKERS))):
+        message = f"A reserved concurrency of 0 stops {join_names(stopped, _MAX_LISTED_NAMES)}."
+        region = deployment.clients.region
+        fix = f"Run `aws lambda delete-function-concurrency --function-name NAME --region {region}`."
+        yield Check("fail", "concurrency", message, fix)
+    else:
+        yield Check("ok", "concurrency", f"{len(functions)} function(s) can run.")
+
+
+def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Check]:
+    topic = deployment.get_output(ALARMS_OUTPUT)
+    paginator = deployment.clients.get_paginator("cloudwatch", "describe_alarms")
+    alarms = {
+        alarm["AlarmName"]: alarm
+        for start in range(0, len(names), _MAX_ALARM_NAMES)
+        for page in paginator.paginate(AlarmNames=names[start : start + _MAX_ALARM_NAMES])
+        for alarm in page["MetricAlarms"]
+    }
+    missing = [name for name in names if name not in alarms]
+    muted = [
+        name
+        for name, alarm in alarms.items()
+        if not alarm.get("ActionsEnabled", True) or topic not in alarm.get("AlarmActions", ())
+    ]
+    if missing:
+        # An ordinary deployment does not create a deleted resource again.
+        fix = (
+            "Restore them with `make deploy ARGS=--revert-drift`."
+            if deployment.main.installation is Installation.CONFIG_FILE
+            else f"Restore them with a change set of {deployment.main.name} in the REVERT_DRIFT mode."
+        )
+        yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
+    if muted:
+        fix = f"Enable their actions, and make them notify {topic}."
+        yield Check("fail", "alarms", f"These notify nobody: {join_names(muted, _MAX_LISTED_NAMES)}.", fix)
+    if not (missing or muted):
+        yield Check("ok", "alarms", f"{len(alarms)} notify the alarms topic.")
+
+
+def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared: int) -> Iterator[Check]:
+    outputs, alerts = deployment.main.outputs, deployment.get_output(ALERTS_OUTPUT)
+    subscriptions = {topic: list(iter_subscriptions(deployment.clients, topic)) for topic in topics}
+    has_chat = any(map(is_confirmed, subscriptions.get(outputs.get(CHAT_OUTPUT, ""), ())))
+    alarms = outputs.get(ALARMS_OUTPUT, "")
+    labels = label_own_topics(deployment, topics)
+    for topic, entries in subscriptions.items():
+        topic_name = topic.rpartition(":")[2]
+        name = f"subscriptions to {labels.get(topic, topic_name)}"
+        has_alerts = topic == alerts or topic_name.startswith(get_owner_topic_prefix(deployment.main.name))
+        if pending := [entry for entry in entries if not is_confirmed(entry)]:
+            message = f"Not confirmed: {', '.join(map(_describe_endpoint, pending))}."
+            yield Check("fail", name, message, "Open the confirmation link that SNS sent.")
+        elif not entries and topic == outputs.get(CHAT_OUTPUT) and deployment.main.is_template:
+            yield Check("ok", name, "No chat channel is connected.")
+        elif not entries and topic == outputs.get(URGENT_OUTPUT):
+            yield Check("ok", name, "No pager is connected.")
+        elif not entries:
+            is_needed = (has_alerts and not has_chat) or topic == alarms
+            setting = {alerts: "alert_subscriptions", alarms: "alarm_subscriptions"}.get(topic)
+            advice = setting and deployment.main.installation.advise(f"set {setting}")
+            fix = f"Subscribe to {topic}{f', or {advice}' if advice else ''}."
+            yield Check("fail" if is_needed else "warn", name, "No subscriber.", fix)
+        elif topic in labels:
+            yield _check_filters(deployment, name, entries)
+        else:
+            yield Check("ok", name, f"{len(entries)} confirmed.")
+    if (lost := declared - sum(map(len, subscriptions.values()))) > 0:
+        message = f"{lost} configured subscription(s) expired unconfirmed or were cancelled."
+        yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
+
+
+def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Mapping[str, str]]) -> Check:
+    """Warn about filter policies on message attributes.
+
+    SNS does not promise attributes with `MessageStructure=json` (SNS Developer Guide, "Amazon SNS message
+    attributes"). Alarms and chat messages have none.
+    """
+    client = deployment.clients.retrying_client("sns")
+    filtered = []
+    for entry in subscriptions:
+        try:
+            settings = client.get_subscription_attributes(SubscriptionArn=entry["SubscriptionArn"])[
+                "Attributes"
+            ]
+        except AWS_ERRORS as error:
+            message = f"Could not read the filter of {_describe_endpoint(entry)} ({format_aws_error(error)})."
+            return Check("warn", name, message, "Check in the SNS console that it has no filter policy.")
+        has_policy = json.loads(settings.get("FilterPolicy") or "{}")
+        if has_policy and settings.get("FilterPolicyScope") != "MessageBody":
+            filtered.append(_describe_endpoint(entry))
+    if not filtered:
+        return Check("ok", name, f"{len(subscriptions)} confirmed.")
+    message = f"A filter on message attributes may drop every message to {', '.join(filtered)}."
+    fix = "Remove the filter policy. To page only for critical findings, subscribe to the urgent topic."
+    return Check("warn", name, message, fix)
+
+
+def _describe_endpoint(subscription: Mapping[str, str]) -> str:
+    """Omit the credentials and path of a URL, because a webhook's path is its secret."""
+    return re.sub(r"^(https?://)(?:[^/]*@)?([^/?#]*).*", r"\1\2", subscription["Endpoint"])

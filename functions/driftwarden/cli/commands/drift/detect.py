@@ -1,0 +1,134 @@
+"""The default mode of `driftwarden drift`: scan stacks and print their reports."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from driftwarden.cli.commands.drift.scan_many import SourceStacks, scan_sources
+from driftwarden.cli.session import (
+    FAILED,
+    CommandSession,
+    warn_about_stack,
+    warn_unmatched_paths,
+)
+from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code, is_fully_compared
+from driftwarden.core.findings import StackReport
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.model import Outcome, SeverityLevel, StackId
+from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.core.selector import SELECT_ALL
+from driftwarden.reports.display import format_levels, list_warnings
+from driftwarden.reports.formats import FORMATS, render_chunks
+from driftwarden.scan.stack import PreviewCallback
+
+if TYPE_CHECKING:
+    from driftwarden.reports.document import ScanReport
+
+
+@dataclass(slots=True)
+class _Totals:
+    """Counts of the reports so far, which are streamed and not kept."""
+
+    stacks: int = 0
+    stacks_with_findings: int = 0
+    uncompared: int = 0
+    levels: Counter[SeverityLevel] = field(default_factory=Counter)
+
+    def add(self, report: StackReport) -> None:
+        levels = [finding.severity.level for finding in report.findings if not finding.suppression]
+        self.stacks += 1
+        self.stacks_with_findings += bool(levels)
+        self.uncompared += not all(
+            r.outcome is Outcome.SKIPPED or is_fully_compared(r) for r in report.resources
+        )
+        self.levels.update(levels)
+
+    def format(self, unlisted: int) -> str:
+        """Return the line. `unlisted` is the number of sources and regions that could not be listed."""
+        levels = f" ({format_levels(self.levels.elements())})" if self.levels else ""
+        stacks = f"{self.stacks_with_findings:,} of {format_count(self.stacks, 'stack')}"
+        parts = [f"Total: {format_count(self.levels.total(), 'finding')}{levels} in {stacks}"]
+        parts += [f"{format_count(self.uncompared, 'stack')} not fully compared"] if self.uncompared else []
+        parts += [f"{format_count(unlisted, 'source')} of stacks not readable"] if unlisted else []
+        return "; ".join(parts)
+
+
+def scan_and_report(
+    session: CommandSession, sources: Sequence[SourceStacks], unreadable: Sequence[StackReport] = ()
+) -> int:
+    """Scan stacks, stream their reports in order and return the exit code.
+
+    A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
+    `unreadable` has a report for each source that could not be listed, which makes the run incomplete.
+    """
+    options, rule_usage, totals = session.options, RuleUsage(), _Totals()
+    exit_codes: set[int] = set()
+    only = sources[0].settings.only if sources else SELECT_ALL
+
+    def record_reports(reports: Iterable[StackReport]) -> Iterator[StackReport]:
+        for report in reports:
+            warn_unmatched_paths(session, only, [report])
+            if report not in unreadable:
+                totals.add(report)
+            # The text report includes its warnings; any other output would hide them from the user.
+            if session.out.json or options["output_file"]:
+                warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
+            has_failed = report.origin is None and report not in unreadable
+            exit_codes.add(FAILED if has_failed else compute_exit_code([report], options["fail_on"]))
+            yield report
+
+    tracked = [
+        replace(source, settings=replace(source.settings, rule_use=rule_usage))
+        for source in sources
+        if source.refs
+    ]
+    with session.out.show_progress("reading") as progress:
+        reports = scan_sources(tracked, progress, _select_preview(session, tracked))
+        _write_reports(session, record_reports(chain(reports, unreadable)))
+    # Other stacks share the file in a bucket. A local file is one that the user is trying.
+    lists_unused_rules = (options["every"] or options["ignore_file"]) and not options["only"]
+    for warning in rule_usage.list_unused_warnings() if lists_unused_rules else ():
+        session.out.warn(warning)
+    if options["every"]:
+        session.out.print_line(totals.format(len(unreadable)))
+    return combine_exit_codes(*exit_codes)
+
+
+def _select_preview(session: CommandSession, sources: Sequence[SourceStacks]) -> PreviewCallback | None:
+    """Return the function that prints each stack when it is done. Documents and single stacks have none."""
+    options = session.options
+    is_document = session.out.json or options["output_file"] or options["output_format"] in FORMATS
+    if is_document or sum(len(source.refs) for source in sources) == 1:
+        return None
+    return session.out.print_preview
+
+
+def _write_reports(session: CommandSession, reports: Iterable[StackReport]) -> None:
+    output_format, file = session.options["output_format"], session.options["output_file"]
+    if output_format not in FORMATS:
+        session.out.print_reports(reports, file)
+        return
+    # Imported lazily: text and JSON need no stored report.
+    from driftwarden.cli.lookup.scanner_data import find_scanner, require_reports_bucket
+    from driftwarden.reports.builder import build_scan_report
+    from driftwarden.reports.document import ScanMetadata
+
+    started, bucket = datetime.now(UTC), None
+    if output_format == "html":  # The page offers the approval gate of a stack's scanner.
+        with suppress(ConfigurationError):
+            bucket = require_reports_bucket(session)
+
+    def build(report: StackReport) -> ScanReport:
+        stack = StackId.from_ref(report.ref, session.clients.account_id)
+        scanner = find_scanner(bucket, stack) if bucket and report.findings else None
+        scan = ScanMetadata(scan_id="", account=stack.account, started=started, scanner=scanner)
+        return build_scan_report(report, scan=scan, finished=datetime.now(UTC), redactor=session.redactor)
+
+    session.out.write_document(render_chunks(output_format, map(build, reports)), file)

@@ -1,0 +1,183 @@
+"""`explain STACK`: whether a stack is watched, what was found, and why each finding did or did not alert."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
+from driftwarden.core.errors import DeploymentNotFound, PublishError
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.timestamps import format_age, format_timestamp, parse_timestamp
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.model import StackId
+from driftwarden.core.stack_query import StackQuery
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.findings.store import load_history
+from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
+from driftwarden.fleet.settings import ScannerSettings
+from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.notifications.policy import Situation
+from driftwarden.notifications.reasons import explain_alerts
+from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
+from driftwarden.reports.text import SEVERITY_STYLES
+from driftwarden.state.control import open_control_store
+
+
+def explain_stack(session: CommandSession) -> int:
+    """Print what the deployment has stored about the stack `target`, and return 0.
+
+    Raises:
+        UsageError: The name is ambiguous, or the deployment knows no such stack.
+        ConfigurationError: The deployment was not found.
+        PublishError: The stored results could not be read.
+    """
+    query, watched = StackQuery.parse(session.options["target"], session.options), _load_watched(session)
+    scanned = watched.reports.list_stacks(HISTORIES)
+    # A stack that is no longer watched does not make the name of a watched one ambiguous.
+    stacks = query.select(filter(watched.find_target, {*watched.listed, *watched.discovered, *scanned}))
+    if not (stacks := stacks or query.select(scanned)):
+        raise watched.build_unknown_error(query)
+    session.out.print_lines([line for stack in stacks for line in _explain(watched, stack, scanned)])
+    return 0
+
+
+def _load_watched(session: CommandSession) -> WatchedStacks:
+    if session.options["reports_bucket"]:
+        return WatchedStacks(require_reports_bucket(session), None)
+    try:
+        deployment = session.deployment.find()
+    except DeploymentNotFound as error:
+        target = session.options["target"]
+        advice = f"Nothing watches {target} from here; `driftwarden drift` compares it once."
+        raise DeploymentNotFound(f"{error} {advice}") from None
+    return WatchedStacks(deployment.reports, deployment)
+
+
+def _explain(
+    watched: WatchedStacks, stack: StackId, scanned: Mapping[StackId, datetime]
+) -> Iterator[StyledLine]:
+    target, stored = watched.find_target(stack), load_history(watched.reports, stack)
+    history, fleet = stored.record, target.name if isinstance(target, FleetScanTarget) else ""
+    if stack in scanned and not history.updated_at:
+        raise PublishError(
+            f"The finding history of {stack.description} {stored.error or 'is unreadable'}. "
+            f"Check that you can read s3://{watched.reports.name}, or scan the stack again."
+        )
+    if history.destroyed_at:
+        yield StyledLine(f"{stack.description} no longer existed at {history.destroyed_at}.", "warn")
+    elif target:
+        watcher = f"fleet {fleet}" if fleet else f"the scanner of {target.name}"
+        yield StyledLine(f"{stack.description} is watched by {watcher}.", "title")
+    elif watched.deployment:
+        yield StyledLine(f"{stack.description} is not watched.", "warn")
+        yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
+    else:
+        hint = "Without --reports-bucket, this shows if it is still watched."
+        yield StyledLine(f"{stack.description} has stored scans. {hint}")
+    if tool := find_managing_tool(stack.ref):
+        yield StyledLine(f"{tool.note}.")
+    yield from _describe_last_scan(history)
+    if target and target.interval_minutes and not history.destroyed_at:
+        yield _describe_next_scan(watched, target, history)
+    if history.updated_at and (target or not watched.deployment):
+        yield from _describe_findings(history, _explain_alerts(watched, history, fleet))
+        yield from _describe_gaps(watched, history)
+
+
+def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
+    last, now = history.last_scan, format_timestamp(datetime.now(UTC))
+    if last and last.problem:  # A failed scan also sets `scanned_at`.
+        time = f" at {history.scanned_at}" if history.scanned_at == history.updated_at else ""
+        yield StyledLine(f"The last scan failed{time}. {last.problem}", "bad")
+        return
+    if history.scanned_at:
+        counts = (
+            f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
+            if last and last.resources
+            else ""
+        )
+        yield StyledLine(
+            f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
+        )
+    else:
+        yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
+    if history.updated_at > history.scanned_at:
+        yield StyledLine(f"Last scan of changed resources: {history.updated_at}.")
+
+
+def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: FindingHistory) -> StyledLine:
+    has_failed = history.last_scan and history.last_scan.problem
+    label, since, note = "Next scan", history.updated_at if has_failed else history.scanned_at, ""
+    if isinstance(target, FleetScanTarget) and (inventory := watched.inventories[target.name]):
+        label, since = "Next run", inventory.listed_at
+        if ScannerSettings(scan_interval_minutes=target.interval_minutes).is_frequent:
+            note = " It scans what was deployed or written to, and everything once a day."
+    if not since:
+        return StyledLine(f"{label}: within {target.interval_minutes:,} minutes.{note}")
+    due = parse_timestamp(since) + timedelta(minutes=target.interval_minutes)
+    if due < datetime.now(UTC):
+        doctor = watched.format_command("doctor")
+        return StyledLine(f"{label}: overdue since {format_timestamp(due)}. Run `{doctor}`.", "warn")
+    return StyledLine(f"{label}: by {format_timestamp(due)}.{note}")
+
+
+def _explain_alerts(
+    watched: WatchedStacks, history: FindingHistory, fleet: str
+) -> list[tuple[TrackedFinding, str]]:
+    situation = Situation(now=format_timestamp(datetime.now(UTC)), fleet=fleet, is_run=False)
+    if fleet:
+        state, inventory = (
+            locate_alert_state(watched.reports, fleet).load().record,
+            watched.inventories[fleet],
+        )
+        situation = replace(situation, reminders=inventory.reminders if inventory else {})
+        has_failed = build_stack_path(history.stack_id) in state.unsent_stacks
+        return explain_alerts(history, state.sent, situation, has_failed=has_failed)
+    if deployment := watched.deployment:
+        control = open_control_store(deployment.clients, deployment.main.outputs.get(CONTROL_OUTPUT))
+        situation = replace(situation, reminders=control.load_rule_file().reminders)
+    # The scanner of a listed stack delivers right after each scan.
+    return explain_alerts(history, history.sent, situation, has_failed=deployment is not None)
+
+
+def _describe_findings(
+    history: FindingHistory, reasons: Sequence[tuple[TrackedFinding, str]]
+) -> Iterator[StyledLine]:
+    for finding, reason in reasons:
+        state = "open" if finding.is_open else finding.state
+        yield StyledLine("")
+        yield StyledLine(
+            f"{finding.level} ({state})  {finding.logical_id}: {finding.description}",
+            SEVERITY_STYLES[finding.level] if finding.is_open else "dim",
+        )
+        yield StyledLine(f"  {history.get_id(finding)}", "dim")
+        yield StyledLine(f"  {reason}")
+    yield StyledLine("")
+    if history.waiting_event:
+        yield StyledLine(f"{history.waiting_event} Its edit, if any, is not known yet.", "warn")
+    elif not reasons:
+        yield StyledLine("Nothing was found, so there was nothing to alert.")
+    for notice in history.pending_notices:
+        yield StyledLine(f"Not alerted yet: {notice.message}", "warn")
+    for problem in history.problems:
+        if not problem.ended_at:
+            yield StyledLine(f"Since {problem.since}: {problem.message}", "warn")
+
+
+def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[StyledLine]:
+    if (last := history.last_scan) is None:
+        return
+    if last.scanner and last.scanner.ignores_undeclared:
+        yield StyledLine(
+            'Values that the template does not declare are skipped (undeclared = "ignore").', "warn"
+        )
+    yield from (StyledLine(f"Not compared: {gap}", "warn") for gap in last.gaps)
+    if more := last.gap_count - len(last.gaps):
+        yield StyledLine(f"The report has {more:,} more that were not compared.", "warn")
+    yield StyledLine(f"Report: {watched.reports.get_url(last.report_key)}", "dim")

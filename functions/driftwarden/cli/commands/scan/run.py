@@ -1,0 +1,222 @@
+"""The `scan` command: run deployed scanners and print the reports that they store."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from datetime import datetime
+from fnmatch import fnmatchcase
+from functools import partial
+from itertools import chain
+from typing import Any, Final
+
+from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.session import FAILED
+from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
+from driftwarden.core.finding_ids import complete_id, is_finding_id
+from driftwarden.core.findings import StackReport
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import StackId
+from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.findings.store import load_history
+from driftwarden.fleet.alert_state import locate_alert_state, parse_stack_paths
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, translate_aws_errors
+from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.notifications.sinks.sns import (
+    find_alerts_topic,
+    get_owner_topic_prefix,
+    is_confirmed,
+    iter_subscriptions,
+)
+from driftwarden.notifications.updates import has_due_updates
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import HISTORIES, build_report_key
+from driftwarden.reports.storage.latest import load_latest_reports
+from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.reports.text import format_report
+from driftwarden.secrets.redact import Redactor
+
+_MAX_CONCURRENT_SCANS: Final = 8
+_POLL_SECONDS: Final = 2
+_UNCONFIRMED: Final = (
+    "The alert waits, because its topic has no confirmed subscriber. "
+    "Subscribe to the topic, or open the confirmation link that SNS sent."
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanResult:
+    """The result of one scan. Without a report, `message` says what went wrong."""
+
+    name: str
+    exit_status: int
+    message: str = ""
+    report: ScanReport | None = None
+
+    def to_json(self) -> dict[str, Any]:
+        report = json.loads(self.report.to_json_bytes()) if self.report else None
+        return {"name": self.name, "exitStatus": self.exit_status, "message": self.message, "report": report}
+
+
+def scan_now(deployment: Deployment, queries: Sequence[StackQuery], out: ConsoleOutput) -> int:
+    """Scan the stacks and run the fleets that match, and return the exit status.
+
+    Raises:
+        UsageError: A name is ambiguous, or matches nothing.
+    """
+    results, watched = [], WatchedStacks(deployment.reports, deployment)
+    with ThreadPoolExecutor(_MAX_CONCURRENT_SCANS) as pool:
+        targets = _select_targets(watched, queries)
+        for result in chain.from_iterable(pool.map(partial(_run_target, deployment, watched), targets)):
+            results.append(result)
+            for line in () if out.json else _format_result(deployment, result):
+                out.print_line(line)
+    if out.json:
+        out.print_json([result.to_json() for result in results])
+    return combine_exit_codes(*(result.exit_status for result in results))
+
+
+def _select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> list[StackId | FleetScanTarget]:
+    """Return the fleets to run, and the stacks that neither these nor the scan of a parent covers."""
+    stacks, fleets = set[StackId](), dict[str, FleetScanTarget]()
+    for query in queries:
+        is_plain = query == StackQuery(query.name)
+        named = {name: f for name, f in watched.fleets.items() if is_plain and fnmatchcase(name, query.name)}
+        # Only its history shows that a stack is nested in a listed one.
+        is_id = is_finding_id(query.name)
+        scanned = watched.reports.list_stacks(HISTORIES) if is_id or "~" in query.name else ()
+        found = query.select(filter(watched.find_target, (*watched.listed, *watched.discovered, *scanned)))
+        if not (found or named):
+            raise watched.build_unknown_error(query)
+        if is_id:
+            complete_id(query.name, load_history(watched.reports, found[0]).record.findings_by_id)
+        stacks, fleets = stacks.union(found), fleets | named
+
+    def has_selected_parent(stack: StackId) -> bool:
+        return not stacks.isdisjoint(stack.with_ancestors[1:])
+
+    # A fleet scans each nested stack separately. The scanner of a listed stack scans them all.
+    stacks |= set(filter(has_selected_parent, watched.discovered))
+    covered = {stack for stack, fleet in watched.discovered.items() if fleet.name in fleets}
+    covered |= set(filter(has_selected_parent, stacks)).difference(watched.discovered, watched.listed)
+    return [*sorted(stacks - covered), *fleets.values()]
+
+
+def _run_target(
+    deployment: Deployment, watched: WatchedStacks, target: StackId | FleetScanTarget
+) -> list[ScanResult]:
+    try:
+        if isinstance(target, FleetScanTarget):
+            with translate_aws_errors("run the scan"):
+                return list(_collect_fleet_results(deployment, target, _run_fleet(deployment, target)))
+        scanner = find_stack_scanner(watched, target)
+        body, fleet = invoke_scanner(deployment, scanner), scanner.event.get("fleet", "")
+        return [_load_result(deployment, entry, fleet) for entry in (body, *body.get("nested", ()))]
+    except DriftwardenError as error:
+        return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
+
+
+def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> ScanResult:
+    if "skipped" in body:
+        return ScanResult(name=body["stack"], exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
+    stored = deployment.reports.get(body["report"]) if body["report"] else None
+    try:
+        report = ScanReport.parse(stored[0] if stored else b"")
+    except InvalidObjectError as error:
+        raise DriftwardenError(
+            f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
+            f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
+        ) from error
+    alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
+    if fleet:
+        history = load_history(deployment.reports, report.stack_id).record
+        if has_due_updates(history, only_topic=True):
+            alert = _describe_due_alert(deployment, fleet, history.owner)
+    message = " ".join([alert, *body["problems"]])
+    return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
+
+
+def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
+    """Say that a fleet will send an alert, or that nobody can receive it yet."""
+    promise = f"Fleet {fleet} announces the change within a few minutes"
+    clients = deployment.clients
+    prefix = get_owner_topic_prefix(deployment.main.name)
+    topics = [find_alerts_topic(clients, deployment.get_output(ALERTS_OUTPUT), prefix, owner)]
+    if chat := deployment.main.outputs.get(CHAT_OUTPUT):
+        topics.append(chat)
+    try:
+        subscriptions = [entry for topic in topics for entry in iter_subscriptions(clients, topic)]
+    except AWS_ERRORS:
+        # The responder policy does not allow this request.
+        return f"{promise}, unless the subscription is unconfirmed. You could not list the subscriptions."
+    if any(map(is_confirmed, subscriptions)):
+        return f"{promise}."
+    return _UNCONFIRMED
+
+
+def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
+    """Run the fleet's state machine to completion and return its start time."""
+    started = deployment.clients.single_attempt_client("stepfunctions").start_execution(
+        stateMachineArn=fleet.manual_arn or fleet.arn, input="{}"
+    )
+    client, arn = deployment.clients.retrying_client("stepfunctions"), started["executionArn"]
+    while (status := client.describe_execution(executionArn=arn)["status"]) == "RUNNING":
+        time.sleep(_POLL_SECONDS)
+    if status != "SUCCEEDED":
+        raise DriftwardenError(f"The run ended as {status}. Check the execution {arn}, then redrive it.")
+    return started["startDate"].replace(microsecond=0)
+
+
+def _collect_fleet_results(
+    deployment: Deployment, fleet: FleetScanTarget, since: datetime
+) -> Iterator[ScanResult]:
+    inventory = fleet.load_inventory(deployment.reports)
+    if inventory is None:
+        raise DriftwardenError(f"The run finished, but s3://{deployment.reports.name} is unreadable.")
+    if not inventory.members:
+        yield ScanResult(name=fleet.name, exit_status=INCOMPLETE, message="The fleet has no stacks.")
+    for gap in inventory.gaps:
+        yield ScanResult(name=gap.source, exit_status=FAILED, message=gap.reason)
+    stacks = [member.stack_id for member in inventory.members]
+    # Any other reason for an unsent alert would have failed the run.
+    waiting = parse_stack_paths(
+        locate_alert_state(deployment.reports, fleet.name).load().record.unsent_stacks
+    )
+    for stack, report in zip(stacks, load_latest_reports(deployment.reports, stacks), strict=True):
+        if report and parse_timestamp(report.finished_at) >= since:
+            message = ""
+            if stack in waiting:
+                message = _UNCONFIRMED
+            yield ScanResult(name=stack.name, exit_status=report.exit_status, message=message, report=report)
+        else:
+            yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned in this run.")
+
+
+def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
+    report = result.report
+    if report is None:
+        return [f"{result.name}: {result.message}"]
+    if report.error:
+        return [
+            f"{report.stack} ({report.region}): the scan failed: {escape_controls(report.error.message)}",
+            result.message,
+        ]
+    results = StackReport(
+        ref=report.stack_id.ref,
+        account=report.account,
+        findings=tuple(report.findings),
+        resources=tuple(map(Redactor().redact_resource, report.resources)),
+        warnings=tuple(report.warnings),
+    )
+    *details, summary = (line.text for line in format_report(results))
+    key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
+    link = [f"Report: {deployment.reports.get_location(key).uri}"] if details else []
+    return [*details, f"{summary}. {result.message}".rstrip(), *link]

@@ -1,0 +1,1 @@
+"""Finds and loads what a command line names: stacks, resources, findings and the rule file."""

@@ -1,0 +1,121 @@
+"""Find the snapshots and histories that a deployment's scanners store."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache, partial
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.errors import ConfigurationError, PublishError, StateError
+from driftwarden.core.model import SourceKind, StackId, StackState
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import load_history
+from driftwarden.fleet.watched import WatchedStacks
+from driftwarden.reports.document import ScannerInfo
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.organization import load_members
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
+from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
+from driftwarden.scan.stack import ScanSettings
+from driftwarden.state.bucket import find_bucket
+
+
+def require_reports_bucket(session: CommandSession) -> ReportBucket:
+    """Return the bucket of `--reports-bucket`, or else the deployment's.
+
+    Raises:
+        ConfigurationError: No bucket is named and the deployment lookup failed.
+    """
+    if name := session.options.get("reports_bucket"):
+        clients = session.clients
+        with suppress(StateError):  # The key is in the bucket's region. A later request reports the error.
+            clients = clients.for_region(find_bucket(clients, name).region)
+        return ReportBucket(clients, name)
+    try:
+        return session.deployment.find().reports
+    except ConfigurationError as error:
+        raise type(error)(f"{error} You can also pass --reports-bucket.") from error
+
+
+def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
+    """Like `require_reports_bucket`, but say what is not checked and return None if there is no bucket."""
+    if session.options["reports_bucket"]:
+        return require_reports_bucket(session)
+    _ = session.clients.account_id  # A wrong profile or role must raise here, not become the warning below.
+    try:
+        if found := session.deployment.find_optional():
+            return found.reports
+        session.out.print_note(f"No deployment was found, so there are no snapshots. {NOT_CHECKED}")
+    except ConfigurationError as error:
+        session.out.warn(f"no snapshots or history found. {NOT_CHECKED}", *error.lines)
+    return None
+
+
+def list_recorded_regions(session: CommandSession, name: str) -> list[str]:
+    """Return the regions in which the deployment has scanned this account's CloudFormation stack `name`."""
+    try:
+        stacks = require_reports_bucket(session).list_stacks(HISTORIES)
+    except (ConfigurationError, PublishError):
+        return []  # The caller reports that the stack was not found, and suggests --stack-region.
+    wanted = (session.clients.account_id, name, SourceKind.CLOUDFORMATION)
+    return sorted(stack.region for stack in stacks if (stack.account, stack.name, stack.source) == wanted)
+
+
+def find_scanner(bucket: ReportBucket, stack: StackId) -> ScannerInfo | None:
+    """Return the scanner of a stack, or None if it has none or its history cannot be read."""
+    with suppress(PublishError):
+        if last := load_history(bucket, stack).record.last_scan:
+            return last.scanner
+    return None
+
+
+def open_event_history(bucket: ReportBucket | None, clients: Clients) -> EventHistory:
+    """Return an account's event history, with the marks of the fleets in `bucket`."""
+    if bucket is None:
+        return EventHistory(clients)
+    fleets = WatchedStacks(bucket, None)
+    return EventHistory(
+        clients, load_marks=lambda: [m for i in fleets.inventories.values() if i for m in i.marks]
+    )
+
+
+def add_snapshots(
+    session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None
+) -> ScanSettings:
+    """Return settings that also use the snapshots, authors and organization's accounts in `bucket`."""
+    settings = add_authors(session, settings, bucket)
+    if bucket is None:
+        return settings
+    open_events = partial(open_event_history, bucket)
+    reader = SnapshotReader(
+        bucket=bucket, warn=session.out.warn, key_clients=bucket.clients, open_events=open_events
+    )
+    return replace(settings, compare_snapshot=reader.compare, list_members=partial(load_members, bucket))
+
+
+def add_authors(session: CommandSession, settings: ScanSettings, bucket: ReportBucket | None) -> ScanSettings:
+    """Return settings that apply the rules with `by` as a scanner does.
+
+    Event history is read only for a value whose author no scanner has stored in `bucket`.
+    """
+
+    @cache
+    def open_events() -> EventHistory:
+        return open_event_history(bucket, session.clients)
+
+    def create_finder(state: StackState) -> AuthorFinder:
+        history = FindingHistory(stack=state.ref.name, region=state.ref.region)
+        try:
+            if bucket:
+                history = load_history(bucket, StackId.from_ref(state.ref, session.clients.account_id)).record
+        except PublishError as error:
+            session.out.warn(f"the authors that a scanner confirmed are unknown. {error}")
+        return AuthorFinder(
+            state=state, events=open_events(), history=history, redact=session.redactor.sanitize_text
+        )
+
+    return replace(settings, find_author=AuthorCache(create_finder).find)

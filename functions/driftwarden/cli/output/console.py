@@ -1,0 +1,263 @@
+"""Console output: results go to stdout, warnings and errors to stderr.
+
+With `--json`, stdout carries only JSON and all text moves to stderr.
+"""
+
+from __future__ import annotations
+
+import io
+import logging
+import sys
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from itertools import chain
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Final
+
+from rich.cells import cell_len
+from rich.console import Console
+from rich.text import Text
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.findings import StackReport
+from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.safe_json import dumps, stream_json_array
+from driftwarden.core.model import StackRef
+from driftwarden.reports.formats.cdkd import build_stack_object
+from driftwarden.reports.preview import format_preview, has_details
+from driftwarden.reports.text import format_report
+from driftwarden.secrets import Redactor
+
+if TYPE_CHECKING:
+    from rich.progress import Progress
+
+_STYLES: Final = {
+    "": "",
+    "good": "green",
+    "bad": "red",
+    "warn": "yellow",
+    "added": "green",
+    "removed": "red",
+    "dim": "dim",
+    "title": "bold",
+    "critical": "bold red",
+}
+_HANGING_INDENT: Final = 4
+
+
+class ConsoleOutput:
+    """Writer for a command's stdout and stderr that redacts secrets. With `json`, text goes to stderr."""
+
+    def __init__(self, *, json: bool, redactor: Redactor) -> None:
+        self.json = json
+        self._verbose = False
+        self._redactor = redactor
+        self._stderr = _create_console(sys.stderr)
+        self._text_console = self._stderr if json else _create_console(sys.stdout)
+        self._bar: Progress | None = None
+        self._bar_lock = threading.RLock()
+        self._warned: set[str] = set()
+        self._finished_stacks: set[StackRef] = set()
+        self._has_printed_stack = False
+
+    def print_line(self, text: str) -> None:
+        """Print a line of text."""
+        self._print(self._text_console, StyledLine(text))
+
+    def print_note(self, text: str) -> None:
+        """Print information about the run to stderr."""
+        self._print(self._stderr, StyledLine(text, "dim"))
+
+    def warn(self, *lines: str) -> None:
+        """Print a warning to stderr, without the lines that an earlier warning had."""
+        new = [line for line in lines if line not in self._warned]
+        self._warned.update(new)
+        self._print_problem("warning", new, "warn")
+
+    def print_error(self, *lines: str) -> None:
+        """Print an error to stderr."""
+        self._print_problem("error", lines, "bad")
+
+    def _print_problem(self, label: str, lines: Iterable[str], style: Style) -> None:
+        with self._pause_progress():
+            for number, line in enumerate(lines):
+                self._print(self._stderr, StyledLine(f"  {line}" if number else f"{label}: {line}", style))
+
+    def print_preview(self, report: StackReport) -> None:
+        """Print a stack's preview. If that says everything, `print_reports` omits the stack."""
+        self._print_stack(format_preview(report, verbose=self._verbose))
+        if not has_details(report, verbose=self._verbose):
+            self._finished_stacks.add(report.ref)
+
+    def print_reports(self, reports: Iterable[StackReport], file: Path | None = None) -> None:
+        """Stream stack reports as JSON or text to `file`, or to stdout if it is None."""
+        if self.json:
+            # Redact before serializing, so that a secret that is a common word cannot alter field names.
+            redacted = (build_stack_object(self._redactor.redact_report(report)) for report in reports)
+            self.write_document(stream_json_array(redacted), file)
+            return
+        if file is not None:
+            texts = (format_report(report, verbose=self._verbose) for report in reports)
+            self.print_lines(chain.from_iterable(texts), file)
+            return
+        for report in reports:
+            if report.ref in self._finished_stacks and not has_details(report, verbose=self._verbose):
+                continue
+            lines = list(format_report(report, self.width, verbose=self._verbose))
+            if self._has_printed_stack:
+                lines.insert(0, StyledLine(""))
+            self._print_stack(lines)
+
+    def _print_stack(self, lines: Iterable[StyledLine]) -> None:
+        with self._pause_progress():
+            self.print_lines(lines)
+            # A pipe, such as the log of a CI job, would otherwise get nothing until its buffer is full.
+            self._text_console.file.flush()
+        self._has_printed_stack = True
+
+    def write_document(self, chunks: Iterable[bytes], file: Path | None) -> None:
+        """Write already redacted chunks unchanged to `file`, or to stdout if it is None."""
+        if file is None:
+            sys.stdout.flush()
+            for chunk in chunks:
+                with self._pause_progress():
+                    sys.stdout.buffer.write(chunk)
+                    sys.stdout.buffer.flush()
+            return
+        # Do not truncate an existing file until the first chunk is ready.
+        remaining = iter(chunks)
+        first = next(remaining, b"")
+        with file.open("wb") as stream:
+            stream.writelines(chain((first,), remaining))
+        self.print_line(f"written: {file}")
+
+    @contextmanager
+    def _pause_progress(self) -> Iterator[None]:
+        if self._bar is None:
+            yield
+            return
+        with self._bar_lock:  # The threads that read resources can log warnings.
+            self._bar.stop()
+            try:
+                yield
+            finally:
+                self._bar.start()
+
+    @property
+    def width(self) -> int:
+        """Terminal width in columns, or 0 if the output is not a terminal."""
+        return self._text_console.width if self._text_console.is_terminal else 0
+
+    def print_lines(self, lines: Iterable[StyledLine], file: Path | None = None) -> None:
+        """Print styled lines of text, or write them to `file`."""
+        if file is not None:
+            self.write_document((f"{self._redactor.sanitize_text(i.text)}\n".encode() for i in lines), file)
+            return
+        for line in lines:
+            self._print(self._text_console, line)
+
+    def prompt(self, question: str) -> str:
+        """Print a question and return the next line of stdin, which is empty only at its end."""
+        self._text_console.print(Text(self._redactor.sanitize_text(f"{question} ")), end="", soft_wrap=True)
+        return sys.stdin.readline()
+
+    def confirm(self, question: str) -> bool:
+        """Prompt the user and return True for "y" or "yes". Raise UsageError at the end of stdin."""
+        if not (response := self.prompt(f"{question} [y/N]")):
+            raise UsageError("No confirmation received. For non-interactive use, add --yes.")
+        return response.strip().lower() in {"y", "yes"}
+
+    def print_json(self, value: object) -> None:
+        """Print a value to stdout as redacted, indented JSON."""
+        self.write_document([dumps(self._redactor.redact(value), indent=True) + b"\n"], None)
+
+    def enable_debug_logging(self) -> None:
+        """Print this package's log records below the WARNING level."""
+        self._verbose = True
+        handler = _LineHandler(
+            lambda text: self._print(self._text_console, StyledLine(f"debug: {text}", "dim"))
+        )
+        handler.addFilter(lambda record: record.levelno < logging.WARNING)
+        logger = logging.getLogger("driftwarden")
+        logger.setLevel(logging.DEBUG)
+        logger.addHandler(handler)
+
+    @contextmanager
+    def redact_logged_warnings(self) -> Iterator[None]:
+        """Redact logged warnings, which Python's default handler would print verbatim."""
+        handler = _LineHandler(self.warn, logging.WARNING)
+        root = logging.getLogger()
+        root.addHandler(handler)
+        try:
+            yield
+        finally:
+            root.removeHandler(handler)
+
+    @contextmanager
+    def show_progress(self, description: str) -> Iterator[Callable[[int, int], None] | None]:
+        """Show a progress bar and yield its (done, total) callback, or None if stderr is not a terminal."""
+        if not self._stderr.is_terminal:
+            yield None
+            return
+        from driftwarden.cli.output.progress import create_progress_bar
+
+        # Text stays above the bar only if the same console writes both.
+        with create_progress_bar(
+            self._text_console if self._text_console.is_terminal else self._stderr
+        ) as bar:
+            task = bar.add_task(description, total=None)
+            self._bar = bar if sys.stdout.isatty() else None
+            try:
+                yield lambda done, total: bar.update(task, completed=done, total=total)
+            finally:
+                self._bar = None
+
+    def _print(self, console: Console, line: StyledLine) -> None:
+        text, style = self._redactor.sanitize_text(line.text), _STYLES[line.style]
+        if not console.is_terminal:
+            # Bypass Rich, which is ten times slower for unstyled output.
+            console.file.write(f"{text}\n")
+            return
+        for part in _wrap_line(console, text, line.margin):
+            console.print(Text(part, style=style), soft_wrap=True)
+
+
+class _LineHandler(logging.Handler):
+    """Logging handler that passes each record's message to a print callback."""
+
+    def __init__(self, show: Callable[[str], None], level: int = logging.NOTSET) -> None:
+        super().__init__(level)
+        self._show = show
+
+    def emit(self, record: logging.LogRecord) -> None:
+        # Without the traceback, which botocore logs when it cannot refresh credentials.
+        self._show(record.getMessage())
+
+
+def escape_unencodable_output(*streams: object) -> None:
+    """Make streams escape characters that their encoding lacks, instead of raising mid-report."""
+    for stream in streams:
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="backslashreplace")
+
+
+def _wrap_line(console: Console, text: str, margin: int) -> list[str]:
+    if cell_len(text) <= console.width:
+        return [text]
+    if 0 < margin < console.width // 2:
+        first, *rest = _wrap_words(console, text[margin:], console.width - margin)
+        return [text[:margin] + first, *(" " * margin + part for part in rest)]
+    body = text.lstrip(" ")
+    indent = " " * min(len(text) - len(body), console.width // 2)
+    width = max(console.width - len(indent) - _HANGING_INDENT, 1)
+    first, *rest = _wrap_words(console, body, width)
+    return [indent + first, *(indent + " " * _HANGING_INDENT + part for part in rest)]
+
+
+def _wrap_words(console: Console, text: str, width: int) -> list[str]:
+    return [part.plain.rstrip() for part in Text(text).wrap(console, width)]
+
+
+def _create_console(stream: IO[str]) -> Console:
+    return Console(file=stream, highlight=False, markup=False, emoji=False)
