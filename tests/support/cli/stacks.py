@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
-from tests.support.cli.runner import CliResult
+import pytest
+from moto import mock_aws
+
+from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 
 REGION = "us-east-1"
@@ -31,3 +35,16 @@ def put_state(
     get_client("s3").put_object(
         Bucket=BUCKET, Key=f"cdkd/{stack}/{region}/state.json", Body=body or json.dumps(document).encode()
     )
+
+
+@pytest.fixture
+def aws(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    use_fake_credentials(monkeypatch, REGION)
+    with mock_aws():
+        get_client("s3").create_bucket(Bucket=BUCKET)
+        yield
+
+
+@pytest.fixture
+def run(aws: None, capsys: pytest.CaptureFixture[str]) -> CliRunner:
+    return partial(invoke_cli, capsys)

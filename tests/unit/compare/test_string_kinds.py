@@ -6,152 +6,23 @@ them (about two minutes).
 
 from __future__ import annotations
 
-import os
-import random
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, ComparisonResult, compare, name_rules
-from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.model import ResourceState
-from driftwarden.resources.schema import list_known_types
-from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.compare import ComparisonResult
+from driftwarden.compare.rules import get_root_context
+from tests.support.compare.string_properties import (
+    ACCOUNT,
+    EQUIVALENT_BY_KIND,
+    KEY,
+    REGION,
+    iter_string_properties,
+)
 
 Diff = Callable[..., ComparisonResult]
-
-ACCOUNT, REGION = "111122223333", "eu-west-1"
-FULL = os.environ.get("DRIFTWARDEN_SWEEP") == "full"
-SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
-PER_TYPE, MAX_DEPTH = 2, 7
-KEY = f"arn:aws:kms:{REGION}:{ACCOUNT}:key/aaaaaaaa-0000-4000-8000-000000000001"
-
-EQUIVALENT_BY_KIND: dict[ComparisonKind | str, list[tuple[str, str]]] = {
-    ComparisonKind.RESOURCE: [
-        (f"arn:aws:sns:{REGION}:{ACCOUNT}:alerts", "alerts"),
-        (f"arn:aws:iam::{ACCOUNT}:role/team/crawler", "crawler"),
-        (f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:/g:*", f"arn:aws:logs:{REGION}:{ACCOUNT}:log-group:/g"),
-        ("/hostedzone/Z0EXAMPLE", "Z0EXAMPLE"),
-        ("alias/aws/sns", KEY),
-    ],
-    ComparisonKind.NETWORK: [("10.20.1.0/16", "10.20.0.0/16"), ("2001:DB8:0::/32", "2001:db8::/32")],
-    ComparisonKind.INSTANT: [("1800000000", "2027-01-15T08:00:00Z"), ("2030-01-01", "2030-01-01T00:00:00Z")],
-    ComparisonKind.SCHEDULE: [("rate(60 minutes)", "rate(1 hour)")],
-    ComparisonKind.PRINCIPAL: [(f"arn:aws:iam::{ACCOUNT}:root", ACCOUNT)],
-    ComparisonKind.PEM: [("-----BEGIN KEY-----\r\nQUJD", "-----BEGIN KEY-----\nQUJD\n")],
-    ComparisonKind.BUCKET_PATH: [("s3://lake/in", "lake/in")],
-    ComparisonKind.CHOSEN: [("LATEST", "1.4.0")],
-    ComparisonKind.UNITS: [("1 vCPU", "1024")],
-    ComparisonKind.ASSIGNMENTS: [("b=2;a=1;", "a=1;b=2")],
-    ComparisonKind.URL: [("https://token.example.com", "token.example.com")],
-    ComparisonKind.CUSTOM_NAME: [("custom:team", "team")],
-    ComparisonKind.PROTOCOL: [("6", "tcp")],
-    ComparisonKind.DNS_NAME: [
-        ("api.example.org.", "api.example.org"),
-        (r"\052.example.org", "*.example.org"),
-    ],
-    "case": [("TextInputFormat", "textinputformat")],
-    "version": [("8.0", "8.0.45")],
-    "json": [('{"a": 1, "b": "x"}', '{"b":"x","a":1}')],
-    "never": [("0042", "42"), ("1.0", "1"), ("caf?", "café"), ("a?", "aé"), ("a", "?"), ("text", "text\n")],
-}
-"""Pairs of strings that are equivalent only in properties of the given kind."""
-
-
-def iter_string_properties(
-    prop: PropertyContext, depth: int = 0
-) -> Iterator[tuple[tuple[str, ...], PropertyContext]]:
-    """Yield the relative path and context of each string property. `*` denotes a list element."""
-    shape = prop.shape
-    if depth > MAX_DEPTH:
-        return
-    for name in shape.properties:
-        for path, inner in iter_string_properties(prop.get_child(name), depth + 1):
-            yield (name, *path), inner
-    if shape.element.known:
-        for path, inner in iter_string_properties(prop.element, depth + 1):
-            yield ("*", *path), inner
-    if not shape.properties and shape.is_map:
-        yield ("Some.key",), prop.get_child("Some.key")
-    elif "string" in shape.json_types:
-        yield (), prop
-
-
-def wrap_at_path(path: tuple[str, ...], text: str) -> Any:
-    """Build the smallest value that has `text` at `path`."""
-    if not path:
-        return text
-    inner = wrap_at_path(path[1:], text)
-    return [inner] if path[0] == "*" else {path[0]: inner}
-
-
-def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | str, *, observed: bool) -> bool:
-    pattern = prop.pattern
-    if not observed and any(
-        pattern[:end] in prop.rules.schema.transforms for end in range(1, len(pattern) + 1)
-    ):
-        return True
-    if string_kind == "case":
-        header = not name_rules.HEADER_LISTS.isdisjoint(pattern[-3:])
-        return (
-            header
-            or prop.case_insensitive
-            or (prop.create_only and not observed)
-            or prop.value_kind in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
-        )
-    if string_kind == "json":
-        kept = prop.opaque and not prop.accepts_object_or_string
-        return not kept and (not prop.free or prop.is_document)
-    if string_kind == "version":
-        return prop.declared_kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
-    kept = string_kind in (
-        ComparisonKind.ASSIGNMENTS,
-        ComparisonKind.UNITS,
-        ComparisonKind.URL,
-        ComparisonKind.CUSTOM_NAME,
-        ComparisonKind.PROTOCOL,
-        ComparisonKind.DNS_NAME,
-    )
-    return prop.value_kind is string_kind and (kept or not observed)
-
-
-def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -> Iterator[str]:
-    for string_kind, pairs in EQUIVALENT_BY_KIND.items():
-        for before, after in pairs:
-            baseline, live = wrap_at_path(path, before), wrap_at_path(path, after)
-            for observed in (None, baseline):
-                if has_equivalence_rule(prop, string_kind, observed=observed is not None):
-                    continue
-                record = ResourceState(
-                    logical_id="R",
-                    resource_type=name,
-                    physical_id="r",
-                    properties=baseline,
-                    observed=observed,
-                )
-                context = ComparisonContext(region=REGION, account_id=ACCOUNT, siblings={"R": record})
-                if not compare(record, baseline, live, context).changes:
-                    yield f"{name} {'.'.join(path)}: {before!r} -> {after!r}, captured {observed is not None}"
-
-
-@pytest.mark.sweep(8)
-@pytest.mark.parametrize("service", SERVICES)
-def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
-    missed: list[str] = []
-    for name in sorted(list_known_types()):
-        if not name.startswith(f"AWS::{service}::"):
-            continue
-        string_properties = list(iter_string_properties(get_root_context(name)))
-        rng = random.Random(name)  # noqa: S311
-        for path, prop in (
-            string_properties
-            if FULL
-            else rng.sample(string_properties, min(PER_TYPE, len(string_properties)))
-        ):
-            missed.extend(find_missed_edits(name, path, prop))
-    assert missed == []
 
 
 USER_TEXT_NAME = re.compile(
