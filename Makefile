@@ -15,8 +15,8 @@ PY := .venv/bin/python
 PIP_INSTALL := -m pip install --disable-pip-version-check --quiet --no-compile
 LOCK := .venv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-emit-index-url --no-annotate --no-header
-# More workers than a small machine has cores, because the emulator tests mostly wait.
-JOBS ?= $(if $(filter test,$@),3,4)
+# The fast tests use each core. The others get four workers even on two cores, because the emulator tests wait.
+JOBS ?= $(if $(filter test,$@),logical --maxprocesses=4,4)
 PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile --no-loadscope-reorder --max-worker-restart=0
 CONFIG ?= infra/watched-stacks.toml
 # `local` bundles the functions for the emulator. `make emulator` writes an environment that sets it.
@@ -39,21 +39,30 @@ export NODE_EXTRA_CA_CERTS ?= $(AWS_CA_BUNDLE)
 export SSL_CERT_FILE ?= $(AWS_CA_BUNDLE)
 endif
 
-# The test paths in ARGS, and those of them that need the emulator, the CDK or the IAM simulator.
+# What `make test` runs: the unit tests, and the main path of each handler. `make test-slow` runs the others.
+FAST_TESTS := tests/unit \
+	tests/integration/coordinate_fleet/test_coordinate_fleet.py \
+	tests/integration/gate/test_alert_to_revert.py \
+	tests/integration/process_change_events \
+	tests/integration/scan_stack/test_scan_stack_pipeline.py \
+	tests/integration/stop_executions
+# The test paths in ARGS, which replace those of the target.
 TEST_PATHS = $(filter tests/%,$(ARGS))
-NEEDS_FULL_SETUP = $(if $(TEST_PATHS),$(filter tests/e2e% tests/integration%,$(TEST_PATHS)),all)
+# Only the slow tests need the emulator, the CDK or the IAM simulator.
+SLOW_TEST_PATHS = $(filter-out $(addsuffix %,$(FAST_TESTS)),$(TEST_PATHS))
 
-.PHONY: help setup demo install smoke test test-slow test-all test-runtime check lint types style template dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
+.PHONY: help setup demo install smoke test test-slow test-all test-uncached test-runtime check lint types style template dist bench mutants synth bootstrap deploy destroy emulator emulator-stack emulator-edit invoke schemas refresh-schemas lock lock-venv clean
 
 help:
 	@echo 'make demo      detect, alert and revert drift on a local AWS emulator'
 	@echo 'make install   install or upgrade Driftwarden in your AWS account: make install EMAIL=you@example.com; asks first'
 	@echo '               PARAMETERS="AllowReverts=yes Regions=eu-*" sets parameters, and the others keep their values'
 	@echo 'make smoke     check what Driftwarden assumes about AWS, with a temporary deployment in your account; asks first'
-	@echo 'make test      test every package, and one deployment from alert to revert on the emulator'
-	@echo '               ARGS="tests/unit/state -k lock" runs a selection, including its slow tests'
-	@echo 'make test-slow run the other tests; make test-all runs both parts'
+	@echo 'make test      run the unit tests, the main path of each handler, and one edit from alert to revert'
+	@echo '               ARGS="tests/unit/state -k lock" runs a selection from any test folder'
+	@echo 'make test-slow run the other integration tests and the end-to-end tests; make test-all runs both parts'
 	@echo '               make test-runtime invokes each shipped handler with the Python version and runtime client of Lambda'
+	@echo '               make test-uncached repeats the tests of AWS clients without the caches of the test suite'
 	@echo 'make check     run lint, type checks and the related tests for changed files'
 	@echo 'make lint      run ruff, mypy --strict and import-linter, and check the generated files'
 	@echo 'make template  write the CloudFormation template and its two archives to dist/cloudformation/'
@@ -122,17 +131,18 @@ install: .venv/.deploy-stamp
 smoke: .venv/.deploy-stamp
 	@exec $(PY) -m scripts.smoke --target=$(DRIFTWARDEN_TARGET) $(ARGS)
 
-# Compile the tests and their imports once. Otherwise every worker does. The test run reports any error.
-.venv/.compiled: .venv/.stamp
-	@echo 'Compiling the tests ...'
-	@$(PY) -m pytest --collect-only --ignore=tests/benchmarks >/dev/null 2>&1 || true
-	@touch $@
+test: .venv/.stamp $(if $(SLOW_TEST_PATHS),setup)
+	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) $(if $(TEST_PATHS),,$(FAST_TESTS)) $(ARGS)
 
-test: MARKERS = $(if $(TEST_PATHS),,not slow)
-test-slow: MARKERS = slow
-test-all: MARKERS =
-test test-slow test-all: $(if $(NEEDS_FULL_SETUP),setup,.venv/.stamp) $(if $(TEST_PATHS),,.venv/.compiled)
-	@$(if $(findstring .py,$(TEST_PATHS)),$(PY) -m pytest,$(PYTEST)) --ignore=tests/benchmarks -m '$(MARKERS)' $(ARGS)
+test-slow: setup
+	@$(PYTEST) $(addprefix --ignore=,tests/benchmarks $(FAST_TESTS)) $(ARGS)
+
+test-all: setup
+	@$(PYTEST) --ignore=tests/benchmarks $(ARGS)
+
+# The caches in tests/support/caches.py could hide a fault in the way that clients are created.
+test-uncached: .venv/.stamp .tools/.stamp
+	@DRIFTWARDEN_TEST_CACHES=0 $(PY) -m pytest -q tests/unit/aws tests/integration/remediation/plan/test_policy_targets.py
 
 check: .venv/.stamp .tools/.stamp
 	@$(PY) scripts/check_changes.py $(ARGS)

@@ -8,7 +8,6 @@ import os
 import sys
 import time
 import uuid
-from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -20,11 +19,14 @@ from hypothesis import HealthCheck, settings
 from driftwarden.core.installation import INSTALLATION_ENV_VAR, Installation
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 from driftwarden.scan.read import quotas, scheduler
+
+# Let a failed assertion in a harness show its values. This must precede the first import of a harness.
+pytest.register_assert_rewrite("tests.support")
+
 from tests.support.caches import install_botocore_caches, install_moto_caches
-from tests.support.leaks.decoding import (
-    list_decodings,
-)
+from tests.support.leaks.decoding import list_decodings
 from tests.support.paths import ROOT
+from tests.support.run_order import get_position
 
 install_botocore_caches()
 
@@ -39,16 +41,9 @@ settings.register_profile("no-deadline", deadline=None, suppress_health_check=[H
 settings.load_profile("no-deadline")
 
 
-@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark all but every nth case of a `sweep(n)` as slow, before `-m` selects the tests."""
-    positions = Counter[str]()
-    for item in items:
-        if sweep := item.get_closest_marker("sweep"):
-            function = item.nodeid.partition("[")[0]
-            if positions[function] % sweep.args[0]:
-                item.add_marker("slow")
-            positions[function] += 1
+    """Run the long files first. The tests of one file keep their order."""
+    items.sort(key=lambda item: get_position(item.path))
 
 
 @pytest.hookimpl(trylast=True)

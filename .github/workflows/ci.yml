@@ -14,6 +14,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # The steps of .ci/run, as parallel jobs.
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
@@ -22,7 +23,14 @@ jobs:
       matrix:
         # The oldest supported version, and that of the Lambda runtime.
         python: ["3.11", "3.13"]
+        targets:
+          - lint test-runtime test-uncached
+          - test
+          - test-slow ARGS=tests/integration
+          - test-slow ARGS=tests/e2e
     env:
+      # A fixed seed makes a failed run reproducible.
+      PYTEST_ADDOPTS: --hypothesis-seed=0
       # Otherwise the Makefile prefers the runner's own Python.
       PYTHON: python${{ matrix.python }}
     steps:
@@ -32,7 +40,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-      - run: .ci/run
+      - run: make ${{ matrix.targets }}
 
   dist:
     runs-on: ubuntu-24.04

@@ -17,8 +17,6 @@ from scripts.emulator.server import REGION, Emulator
 from tests.support.e2e.gate import GateDriver, PendingRun
 from tests.support.e2e.refusals import REFUSALS, build_archive, edit_archive
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 APPROVAL_TIMEOUT_SECONDS = 100
 """Must match `watched-stacks.toml`."""
 

@@ -16,8 +16,6 @@ from scripts.emulator.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, Samp
 from scripts.emulator.server import REGION, Emulator
 from tests.support.e2e.change_events import build_change_event, send_change_event
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 STACK: Final = "Shop"
 _TIMEOUT_SECONDS: Final = 120.0
 

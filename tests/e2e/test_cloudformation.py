@@ -13,8 +13,6 @@ from scripts.emulator.server import Emulator
 from tests.support.e2e.fleet import run_fleet
 from tests.support.e2e.gate import GateDriver
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 
 @pytest.fixture(scope="module")
 def gate(deployed: Callable[[Emulator], Deployment]) -> Iterator[GateDriver]:

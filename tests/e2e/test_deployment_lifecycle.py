@@ -20,8 +20,6 @@ from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.docs.transcripts import parse_steps
 from tests.support.e2e.tutorial import PAGE, copy_repository, open_terminals
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 
 class Terminal:
     """Runs commands against one emulator."""

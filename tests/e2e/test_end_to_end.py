@@ -17,8 +17,6 @@ from scripts.emulator.edits import EDITS, apply_edits
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import Emulator
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 DRIFTED = sorted({edit.stack for edit in EDITS})
 
 

@@ -19,8 +19,6 @@ from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import Emulator
 from tests.support.e2e.fleet import run_fleet
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 DRIFTED: Final = {edit.stack for edit in EDITS}
 CONFIGURATION: Final = """
 [defaults]

@@ -17,8 +17,6 @@ from scripts.install.stacks import Stack, StackFailed
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.e2e.install import run_install
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 EMAIL = "--email=ops@example.com"
 
 

@@ -15,8 +15,6 @@ import pytest
 
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 BUCKET = f"cdkd-state-{ACCOUNT}"
 KEY = f"cdkd/Shop/{REGION}/state.json"
 LOCK = f"cdkd/Shop/{REGION}/lock.json"

@@ -18,8 +18,6 @@ from tests.support.e2e.fleet import run_fleet
 from tests.support.e2e.gate import GateDriver
 from tests.support.notifications.alerts import format_email
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 MEMBER: Final = "222233334444"
 OTHER_REGION: Final = "eu-west-1"
 CONFIGURATION: Final = f"""

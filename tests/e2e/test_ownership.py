@@ -6,14 +6,10 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-import pytest
-
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import STATE_BUCKET
 from scripts.emulator.server import REGION, Emulator
 from tests.support.e2e.gate import GateDriver
-
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 NESTED = "Network~Database"
 

@@ -17,8 +17,6 @@ from tests.support.e2e.gate import GateDriver, PendingRun
 from tests.support.handlers.shop_stack import zip_code
 from tests.support.notifications.alerts import format_email
 
-pytestmark = pytest.mark.e2e
-
 ADMINISTRATOR = "arn:aws:iam::aws:policy/AdministratorAccess"
 TRUST_POLICY = {
     "Version": "2012-10-17",
@@ -82,7 +80,6 @@ def finish(gate: GateDriver, pending: PendingRun, kind: str) -> str:
     return gate.render_notification(kind, pending)
 
 
-@pytest.mark.slow
 def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver) -> None:
     iam = gate.emulator.client("iam")
     iam.create_role(RoleName="app", AssumeRolePolicyDocument=json.dumps(TRUST_POLICY))
@@ -102,7 +99,6 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     assert "1 suppressed finding(s) are accepted" in run(gate, accepted, "status")
 
 
-@pytest.mark.slow
 def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver) -> None:
     gate.deployment.scan("Archive")
     failed = receive_alert(gate, "Archive", "failed")

@@ -15,8 +15,6 @@ from tests.support.e2e.gate import GateDriver
 from tests.support.e2e.install import load_package, run_install
 from tests.support.e2e.on_call import Person, respond_to_alert
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 STACK: Final = "drift-check"
 BILLING: Final = """
 Resources:

@@ -30,8 +30,6 @@ from tests.support.e2e.install import load_package
 from tests.support.e2e.smoke import list_resources, run_smoke
 from tests.support.recordings.replay import replay_scan
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 USER = "ann.lee"
 ALLOW_ALL = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}
 TRUST = {"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}]}

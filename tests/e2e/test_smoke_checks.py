@@ -35,8 +35,6 @@ from scripts.smoke.checks import deployment, events, messages, reverts, workflow
 from scripts.smoke.recording import record_scan
 from scripts.smoke.results import Verdict
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/any"
 NOW = datetime.now(UTC)
 

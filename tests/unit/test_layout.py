@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.paths import ROOT
+from tests.support.run_order import RUN_FIRST
 
 TESTS = ROOT / "tests"
 IMPORT_OF_TESTS = re.compile(
@@ -38,3 +39,7 @@ def test_folders_are_named_after_packages(level: str) -> None:
     folders = {path.parent.relative_to(TESTS / level) for path in (TESTS / level).rglob("test_*.py")}
     unknown = {folder.as_posix() for folder in folders if not is_package_or_module(folder)}
     assert unknown <= FOLDERS_WITHOUT_A_PACKAGE
+
+
+def test_run_order_names_existing_paths() -> None:
+    assert [name for name in RUN_FIRST if not (TESTS / name).exists()] == []

@@ -17,8 +17,6 @@ from tests.support.faults.harness import BUCKET, FaultHarness
 from tests.support.faults.kinds import KINDS, inject_always, inject_at, inject_randomly
 from tests.support.faults.proxy import Exchange, ProxyResponse
 
-pytestmark = pytest.mark.e2e
-
 STACK = "Dozen"
 STATEMENT = {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "*"}
 ALLOW = {"Version": "2012-10-17", "Statement": [STATEMENT]}
@@ -150,7 +148,6 @@ def list_not_compared(report: StackReport) -> list[str]:
     return [item.logical_id for item in report.resources if item.outcome is Outcome.NOT_COMPARED]
 
 
-@pytest.mark.sweep(10)
 @pytest.mark.parametrize("kind", KINDS)
 def test_intermittent_faults_cause_no_wrong_finding(
     kind: str, expected_report: StackReport, harness: FaultHarness
@@ -162,7 +159,6 @@ def test_intermittent_faults_cause_no_wrong_finding(
     assert find_wrong_findings(report, expected_report) == []
 
 
-@pytest.mark.sweep(10)
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - HARMLESS - {"time-out"}))
 def test_persistent_faults_leave_everything_not_compared(
     kind: str, expected_report: StackReport, harness: FaultHarness
@@ -173,7 +169,6 @@ def test_persistent_faults_leave_everything_not_compared(
     assert len(list_not_compared(report)) == len(expected_report.resources)
 
 
-@pytest.mark.sweep(10)
 @pytest.mark.parametrize("name", ["expired credentials", "clock skew", "404 in HTML", "throttled"])
 def test_reads_before_an_outage_are_kept(
     name: str, expected_report: StackReport, harness: FaultHarness, monkeypatch: pytest.MonkeyPatch
@@ -186,7 +181,6 @@ def test_reads_before_an_outage_are_kept(
     assert 0 < len(list_not_compared(report)) < len(expected_report.resources)
 
 
-@pytest.mark.sweep(10)
 @pytest.mark.parametrize("name", sorted(KINDS.keys() - HARMLESS - NOT_RETRYABLE))
 def test_transient_fault_is_retried(name: str, expected_report: StackReport, harness: FaultHarness) -> None:
     harness.proxy.set_plan(inject_at(KINDS[name], 3, matches=is_resource_read))
@@ -242,7 +236,6 @@ def test_lost_second_page_fails_the_read(
     assert list_not_compared(report) == ["Role"]
 
 
-@pytest.mark.sweep(10)
 @pytest.mark.parametrize(
     "name", sorted(KINDS.keys() - HARMLESS - {"time-out", "another operation's response"})
 )

@@ -12,8 +12,6 @@ from tests.support.faults.harness import FaultHarness
 from tests.support.faults.kinds import KINDS, inject_at
 from tests.support.faults.proxy import Exchange
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 QUEUE_COUNT = 10
 
 

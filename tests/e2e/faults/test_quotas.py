@@ -14,8 +14,6 @@ from driftwarden.scan.read import quotas, scheduler
 from tests.support.faults.harness import FaultHarness
 from tests.support.faults.quotas import AccountThrottler, VirtualClock
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
-
 SCANS = 20
 MACHINES = 8
 

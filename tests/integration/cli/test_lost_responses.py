@@ -154,7 +154,6 @@ def describe_outcome(result: CliResult) -> str:
     return "reported as unknown" if unsure else "reported as failed"
 
 
-@pytest.mark.sweep(5)
 @pytest.mark.parametrize("fault", [drop_request, drop_response])
 @pytest.mark.parametrize("number", range(1, WRITES + 1))
 def test_revert_reports_lost_write_and_rerun_completes(
@@ -181,7 +180,6 @@ def test_revert_reports_lost_write_and_rerun_completes(
     assert outcome == load_documented_outcomes("A revert of ten resources")[step, FAULTS[fault]]
 
 
-@pytest.mark.sweep(5)
 @pytest.mark.parametrize("fault", [return_sign_in_page, return_empty_body])
 @pytest.mark.parametrize("number", [1, 2, WRITES])
 def test_revert_treats_proxy_response_as_unknown(
@@ -199,7 +197,6 @@ def test_revert_treats_proxy_response_as_unknown(
     assert count_reverted(queues) == QUEUE_COUNT
 
 
-@pytest.mark.sweep(5)
 @pytest.mark.parametrize("fault", [drop_request, drop_response, return_sign_in_page, return_empty_body])
 @pytest.mark.parametrize("number", [1, 2, 3, 4])
 def test_accept_is_atomic_and_rerun_completes(

@@ -128,7 +128,6 @@ def create_bucket() -> Parent:
     return Parent(build_row("AWS::S3::Bucket", "uploads"), attach, read)
 
 
-@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "create",
     [

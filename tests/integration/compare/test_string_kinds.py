@@ -83,7 +83,6 @@ def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -
                     yield f"{name} {'.'.join(path)}: {before!r} -> {after!r}, captured {observed is not None}"
 
 
-@pytest.mark.sweep(8)
 @pytest.mark.parametrize("service", SERVICES)
 def test_strings_are_normalized_only_where_a_rule_applies(service: str) -> None:
     missed: list[str] = []

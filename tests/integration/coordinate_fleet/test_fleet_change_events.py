@@ -215,7 +215,6 @@ def test_other_service_known_traffic_and_failed_call_mark_nothing(
     assert not fleet.is_scanned()
 
 
-@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("resource_type", "service", "region"),
     [
@@ -338,7 +337,6 @@ def test_marked_scan_during_a_deployment_is_repeated(fleet: EventFleet) -> None:
     assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
 
 
-@pytest.mark.sweep(4)
 @pytest.mark.parametrize("problem", ["AccessDenied", "pages of writes", "in time"])
 def test_region_is_scanned_fully_while_its_history_is_unreadable(
     fleet: EventFleet, problem: str, monkeypatch: pytest.MonkeyPatch

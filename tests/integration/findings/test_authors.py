@@ -123,7 +123,6 @@ class TestKnownTool:
         shop.set_variable("4", late=late)
         assert shop.scan() + shop.run() + shop.run(25 * 60) == ""
 
-    @pytest.mark.slow
     def test_release_before_every_run_is_quiet_and_hides_no_other_writer(self, shop: Shop) -> None:
         for number in range(MAX_EDITS + 2):
             shop.set_variable(f"build-{number}")

@@ -86,7 +86,6 @@ def assert_result_matches_live(gate: GateHarness, plan: dict[str, Any]) -> None:
     assert result["reason"] or result["status"] == "reverted"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second"), [(execute, revert), (revert, execute), (execute, accept), (accept, execute)]
 )
@@ -108,7 +107,6 @@ def test_interleaving_causes_no_lost_or_duplicate_write(
             return
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("other", [revert, accept])
 def test_retry_reports_correctly_after_cli_finishes_crashed_revert(
     gate: GateHarness, rounds: Any, other: Start

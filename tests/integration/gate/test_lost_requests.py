@@ -108,7 +108,6 @@ def open_request(gate: GateHarness) -> dict[str, Any]:
     return plan
 
 
-@pytest.mark.sweep(4)
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
 def test_retried_decision_is_recorded_once(
     gate: GateHarness, connection: LossyConnection, after: bool
@@ -128,7 +127,6 @@ def test_retried_decision_is_recorded_once(
     assert (2 if after else 5) < number < 99
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("after", [False, True], ids=["lost before", "lost after"])
 def test_retried_execution_finishes_without_duplicate_writes(
     gate: GateHarness, connection: LossyConnection, after: bool

@@ -104,7 +104,6 @@ def test_installer_metadata_is_removed(bundle: Path) -> None:
     assert {path.name for path in bundle.glob("python/*.dist-info/*")} == {"METADATA", "WHEEL"}
 
 
-@pytest.mark.slow
 def test_installs_wheels_for_target(tmp_path: Path) -> None:
     arm = write_wheel(tmp_path, "cp313-cp313-manylinux2014_aarch64")
     assert (build(tmp_path / "made", arm, LAMBDA_TARGET) / "python" / "tiny").is_dir()
@@ -148,7 +147,6 @@ def layer() -> Path:
     return build_dependency_layer(LOCAL_TARGET) / "python"
 
 
-@pytest.mark.slow
 def test_bundle_is_self_contained(layer: Path) -> None:
     handlers = [f"{path.parent.name}.handler" for path in sorted(FUNCTIONS_DIR.glob("*/handler.py"))]
     assert len(handlers) >= 5
@@ -191,7 +189,6 @@ def list_named_services() -> set[str]:
     return names & set(Loader().list_available_services("service-2"))
 
 
-@pytest.mark.slow
 def test_every_client_can_be_created_from_the_bundle(layer: Path) -> None:
     services = list_named_services()
     assert {"organizations", "s3", "sts"} <= services
@@ -212,7 +209,6 @@ def test_trimming_preserves_service_model(layer: Path, service: str) -> None:
     assert load_model(trimmed, service) == load_model(Loader(), service)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("region", ["eu-west-1", "cn-north-1", "us-gov-west-1"])
 def test_trimming_preserves_endpoints(layer: Path, region: str) -> None:
     original, trimmed = (

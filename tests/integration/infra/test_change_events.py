@@ -143,7 +143,6 @@ def test_pipeline_is_absent_by_default(write_config: ConfigWriter, tmp_path: Pat
     assert "events.amazonaws.com" not in json.dumps(key)
 
 
-@pytest.mark.slow
 def test_large_settings_use_layer(large_deployment: SynthesizedApp) -> None:
     watcher = find_by_prefix(large_deployment.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
     assert "WATCHED_STACKS" not in watcher["Environment"]["Variables"]

@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterable
 from fnmatch import translate
 
-import pytest
 from policy_sentry.querying.all import get_all_actions
 
 from infra.iam.customer_data import DENIED_ACTIONS
@@ -44,7 +43,6 @@ def test_denied_actions_exist_and_no_reader_needs_them() -> None:
         assert [*filter(re.compile(translate(pattern)).match, list_default_actions())] == []
 
 
-@pytest.mark.slow
 def test_generated_patterns_allow_nothing_more() -> None:
     needed = list_default_actions()
     assert expand(abbreviate_actions(needed)) == expand(abbreviate_listings(needed))

@@ -97,7 +97,6 @@ class TestFleetDefinition:
         assert len(self.region["ItemProcessor"]["States"]) == 1
 
 
-@pytest.mark.slow
 def test_cdk_nag_and_cfn_lint_find_nothing(fleets: SynthesizedApp) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 

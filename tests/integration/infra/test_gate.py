@@ -157,7 +157,6 @@ class TestRoles:
             "DenyStateBucketChanges",
         }
 
-    @pytest.mark.slow
     def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:
         regions = ("eu-central-1", "eu-west-1", "ap-south-1")
         stacks = "".join(
@@ -645,7 +644,6 @@ class TestConfiguration:
         config = load_config(write_config(f'[defaults]\napproval_timeout = "{text}"\n{SHOP}'))
         assert config.defaults.approval_seconds == seconds
 
-    @pytest.mark.slow
     @pytest.mark.parametrize(
         ("text", "target", "identifies"),
         [("", "lambda", True), ("[defaults]\nfour_eyes = false\n", "lambda", False), ("", "local", False)],
@@ -690,7 +688,6 @@ class TestConfiguration:
             "Gate",
         ]
 
-    @pytest.mark.slow
     def test_functions_load_large_settings_from_layer(
         self, large_deployment: SynthesizedApp, monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -27,7 +27,6 @@ def test_cdk_nag_detects_unsuppressed_finding(write_config: Callable[[str], Path
         )
 
 
-@pytest.mark.slow
 def test_cfn_lint_finds_nothing(example: SynthesizedApp) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 

@@ -54,6 +54,21 @@ def test_deploying_installs_no_development_tools(clone: Path) -> None:
     assert [word for word in words if word.endswith("requirements.txt")] == ["infra/requirements.txt"]
 
 
+def test_fast_tests_install_neither_the_emulator_nor_the_cdk_tool(clone: Path) -> None:
+    words = list_command_words(clone, "test")
+    assert "tests/requirements.txt" in words
+    assert [word for word in words if word.startswith((".emulator", ".tools", ".build"))] == []
+
+
+def test_slow_tests_omit_only_the_fast_tests_and_the_benchmarks(clone: Path) -> None:
+    def list_test_paths(target: str) -> set[str]:
+        words = list_command_words(clone, target)
+        return {word for word in words[words.index("pytest") :] if "tests/" in word}
+
+    omitted = {"tests/benchmarks", *list_test_paths("test")}
+    assert list_test_paths("test-slow") == {f"--ignore={path}" for path in omitted}
+
+
 def test_deploying_uses_the_tested_versions() -> None:
     assert read_pins("infra") < read_pins("tests")
 

@@ -79,7 +79,6 @@ def resolve_actions(value: Any, parameters: dict[str, Any]) -> Any:
     return value
 
 
-@pytest.mark.slow
 class TestManagementTemplate:
     def test_stack_sets_deploy_automatically_and_reverts_only_to_their_units(
         self, management: dict[str, Any]
@@ -186,7 +185,6 @@ class TestManagementTemplate:
         ]
 
 
-@pytest.mark.slow
 class TestDeployment:
     def test_hub_administers_no_stack_sets(self, app: SynthesizedApp) -> None:
         assert app.templates.keys() == {"Driftwarden", "Driftwarden-fleets"}
@@ -285,14 +283,12 @@ def build_named_accounts(count: int) -> str:
     return f'[[fleets]]\nname = "many"\nrole_arns = {json.dumps(roles)}\n'
 
 
-@pytest.mark.slow
 def test_a_thousand_named_accounts_fit_the_quotas(write_config: ConfigWriter, tmp_path: Path) -> None:
     app = synthesize(write_config(build_named_accounts(1000)), tmp_path / "out")
     assert json.dumps(app.get_allow_statements("Scanner")).count(":role/driftwarden-reader") == 1000
     assert not app.find_resources("AWS::Events::EventBus"), "forwarding is opt-in"
 
 
-@pytest.mark.slow
 def test_more_named_accounts_than_fit_get_the_advice_to_name_the_organization(
     write_config: ConfigWriter, tmp_path: Path
 ) -> None:
@@ -302,7 +298,6 @@ def test_more_named_accounts_than_fit_get_the_advice_to_name_the_organization(
     assert all("set organization_id" in line for line in error.value.lines)
 
 
-@pytest.mark.slow
 def test_overflow_policies_of_an_optional_role_are_optional_too(tmp_path: Path) -> None:
     app = cdk.App(outdir=str(tmp_path), builtin_cloud_formation_validation=False)
     stack = cdk.Stack(app, "Member")

@@ -90,7 +90,6 @@ def test_wheel_has_every_source_file_unchanged_and_nothing_else(sources: Path) -
     assert [name for name, body in expected.items() if (sources / name).read_bytes() != body] == []
 
 
-@pytest.mark.slow
 def test_source_distribution_builds_the_same_wheel(checkout: Path, sources: Path, tmp_path: Path) -> None:
     sdist = build("sdist", checkout, tmp_path / "sdist")
     assert [name for name in LEFTOVERS if (sdist / name).exists()] == []
@@ -117,7 +116,6 @@ def run(program: Path, sources: Path, out: Path) -> subprocess.CompletedProcess[
     return subprocess.run(command, env=environment, cwd=out, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.slow
 def test_example_app_synthesizes(sources: Path, tmp_path: Path) -> None:
     result = run(sources / "driftwarden_cdk" / "examples" / "in_your_app.py", sources, tmp_path)
     assert result.returncode == 0, result.stderr
@@ -140,7 +138,6 @@ def test_example_app_synthesizes(sources: Path, tmp_path: Path) -> None:
     assert tagged == {"driftwarden"}
 
 
-@pytest.mark.slow
 def test_gate_requires_revertible_stack() -> None:
     import aws_cdk as cdk
 
@@ -153,7 +150,6 @@ def test_gate_requires_revertible_stack() -> None:
         ApprovalGate(stack, "Gate", scanner=scanner)
 
 
-@pytest.mark.slow
 def test_chat_topic_keeps_its_logical_id_when_only_a_fleet_uses_it() -> None:
     import aws_cdk as cdk
 

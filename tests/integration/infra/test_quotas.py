@@ -61,7 +61,6 @@ def test_full_scanner_stack_is_split_and_the_others_keep_their_scanners(write_co
     assert {after[key] - number for key, number in before.items()} == {0, 10}
 
 
-@pytest.mark.slow
 def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
     assert len(sixty_stacks.find_resources("AWS::Lambda::Function")) == 60
     assert len(sixty_stacks.find_resources("AWS::Scheduler::Schedule")) == 60
@@ -69,23 +68,19 @@ def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
     assert sixty_stacks.validation["pluginReports"] == []
 
 
-@pytest.mark.slow
 def test_stack_names_use_deployment_name(sixty_stacks: SynthesizedApp) -> None:
     assert all(name == "Fleet" or name.startswith("Fleet-scanners-") for name in sixty_stacks.templates)
 
 
-@pytest.mark.slow
 def test_scanners_are_deployed_after_the_exports_that_they_import(sixty_stacks: SynthesizedApp) -> None:
     main, *scanners = sixty_stacks.templates
     assert {tuple(sixty_stacks.get_dependencies(name)) for name in scanners} == {(main,)}
 
 
-@pytest.mark.slow
 def test_templates_are_not_indented(sixty_stacks: SynthesizedApp) -> None:
     assert [path.name for path in sixty_stacks.paths if "\n " in path.read_text()] == []
 
 
-@pytest.mark.slow
 def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
     inline = [
         render_with_placeholders(p["PolicyDocument"])

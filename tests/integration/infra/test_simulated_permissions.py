@@ -44,8 +44,6 @@ from tests.support.infra.simulator import (
 from tests.support.infra.update_targets import TARGETS, arn, target
 from tests.support.workers import build_once
 
-pytestmark = pytest.mark.slow
-
 SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
 READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "GateFleetsReader")
 WRITERS = ("GateWriter", "GateFleetsWriter", "driftwardenreverter")

@@ -36,7 +36,6 @@ def find_resources(template: dict[str, Any], *types: str) -> list[dict[str, Any]
     return [resource for resource in template["Resources"].values() if resource["Type"] in types]
 
 
-@pytest.mark.slow
 class TestTemplate:
     def test_functions_give_advice_for_the_template(self, template: dict[str, Any]) -> None:
         functions = find_resources(template, "AWS::Lambda::Function")
@@ -171,7 +170,6 @@ def create_session(mode: str) -> Request:
     return Request("s3express:CreateSession", bucket, context={"s3express:SessionMode": mode})
 
 
-@pytest.mark.slow
 class TestGrants:
     @pytest.mark.parametrize("parameters", [{}, GRANTS], ids=["empty", "set"])
     def test_readers_get_exactly_what_the_parameters_name(

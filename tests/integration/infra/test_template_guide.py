@@ -93,7 +93,6 @@ def test_code_bucket_has_a_random_name_that_the_scanner_may_read(tmp_path: Path)
     assert first != second
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("client", ["Slack", "MicrosoftTeams"])
 def test_channel_template_matches_the_schema(tmp_path: Path, client: str) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.

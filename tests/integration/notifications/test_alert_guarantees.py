@@ -34,12 +34,6 @@ def stack(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Wa
     return watched
 
 
-def parametrize_stacks(*fleet_marks: pytest.MarkDecorator) -> pytest.MarkDecorator:
-    """Return a decorator that gives marks to the fleet's case of the fixture `stack`."""
-    cases = [WatchedStack, pytest.param(FleetStack, marks=fleet_marks)]
-    return pytest.mark.parametrize("stack", cases, ids=["listed", "fleet"], indirect=True)
-
-
 def edit(stack: WatchedStack, fault: str = "", **values: int) -> list[dict[str, Any]]:
     stack.live |= values
     return stack.scan(fault=fault)
@@ -303,11 +297,9 @@ class TestCorruptObjects:
         assert edit(stack, "PutObject reports/", Queue=5)
         assert stack.objects[key] == b"{"
 
-    @pytest.mark.sweep(5)
     @pytest.mark.parametrize(
         ("key", "garbage"), [(HISTORY, FUTURE), (HISTORY, ""), (SNAPSHOT, {}), (LEASE, FUTURE), (LEASE, "z")]
     )
-    @parametrize_stacks(pytest.mark.slow)
     def test_no_field_stops_scans_or_resolves_a_finding(
         self, stack: WatchedStack, key: str, garbage: Any
     ) -> None:

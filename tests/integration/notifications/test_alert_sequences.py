@@ -40,8 +40,6 @@ from tests.support.memory.watched_stack import (
 )
 from tests.support.notifications.pager import URGENT_TOPIC
 
-pytestmark = pytest.mark.slow
-
 VALUES = (
     dict.fromkeys(LOCATIONS, (0, 1, 2))
     | dict.fromkeys(MANAGED, (0, 1, 1))

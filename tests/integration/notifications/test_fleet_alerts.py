@@ -340,7 +340,6 @@ class TestEvents:
         coordinate({"Records": [{"body": body}]}, fleet.account._create_context())
         assert fleet.receive_alerts() == []
 
-    @pytest.mark.slow
     def test_one_change_to_200_stacks(self, new_fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
         names = [f"Store{number}" for number in range(200)]
         for name in names:

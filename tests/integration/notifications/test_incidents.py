@@ -164,7 +164,6 @@ def test_unreadable_history_neither_opens_nor_closes_an_incident(exposed: Watche
     assert scan(exposed) == (1, 1)
 
 
-@pytest.mark.slow
 def test_one_incident_opens_and_closes_whichever_request_fails(exposed: WatchedStack) -> None:
     objects = dict(exposed.objects)
     check = DeliveryCheck(exposed, lambda logical_id, path: f"{logical_id}:{path}")
@@ -258,7 +257,6 @@ class TestSeveralStacks:
         assert pager.counts == (1, 1)
 
 
-@pytest.mark.slow
 def test_alerta_opens_and_closes_one_incident(exposed: WatchedStack) -> None:
     """Runs Alerta's receiver and its state machine. Its server would also need a database."""
     from alerta.app import alarm_model, config

@@ -15,7 +15,6 @@ MAX_MESSAGES, MAX_LINES = 10, 25
 MAX_TEAM_MESSAGES = 20
 
 
-@pytest.mark.slow
 def test_month_without_drift_is_quiet_and_harmful_edits_still_alert(monkeypatch: pytest.MonkeyPatch) -> None:
     estate = ToolEstate(monkeypatch)
     fleet = MemoryFleet(estate, monkeypatch)
@@ -73,7 +72,6 @@ def run_team_month(account: team.TeamAccount, fleet: MemoryFleet) -> dict[int, l
     return alerts
 
 
-@pytest.mark.slow
 def test_month_with_previews_and_a_tagging_job_sends_little_but_news(monkeypatch: pytest.MonkeyPatch) -> None:
     account = team.TeamAccount(monkeypatch)
     alerts = run_team_month(account, MemoryFleet(account, monkeypatch))

@@ -19,10 +19,7 @@ from tests.support.memory import pipeline_account as team
 from tests.support.memory.cloudtrail_fleet import HISTORY_DELAY, CloudTrailFleet
 from tests.support.memory.memory_fleet import Alert
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"]),
-]
+pytestmark = pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
 
 MAX_UNANSWERED_MESSAGES = 60
 MAX_ANSWERED_MESSAGES = 40

@@ -22,7 +22,6 @@ KINDS_OF_REQUEST = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("create", "only"),
     [(WatchedStack, ""), (FleetStack, ""), (FleetStack, "Group")],

@@ -15,7 +15,6 @@ from tests.support.reverts.additions import (
 from tests.support.reverts.sandbox import Sandbox
 
 
-@pytest.mark.sweep(4)
 @pytest.mark.parametrize("name", CASES)
 def test_child_is_reported_and_removed_unless_a_stack_declares_it(
     sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, name: str

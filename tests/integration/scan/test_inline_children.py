@@ -34,7 +34,6 @@ def topic(shop: ShopStack) -> str:
     return arn
 
 
-@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "options",
     [

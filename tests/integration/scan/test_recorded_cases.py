@@ -156,7 +156,6 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
     return actual
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "corpus",
     [
@@ -182,7 +181,6 @@ def test_corpus_has_no_false_alarms_misses_or_leaks(corpus: str) -> None:
     assert parse_metrics(r"mutation misses (\d+)", line) == (0,)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("edits", EDITS)
 def test_frozen_cloud_matches_recording_and_detects_edits(
     edits: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
@@ -272,7 +270,6 @@ def test_severities_are_right(name: str) -> None:
     assert faults == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["event-cases", "event-cases-2"])
 def test_every_write_starts_a_scan_by_the_next_run(name: str) -> None:
     *_, summary = run_scorer(TOOLS / "score_events.py", CORPUS / "open" / f"{name}.jsonl")
@@ -280,7 +277,6 @@ def test_every_write_starts_a_scan_by_the_next_run(name: str) -> None:
     assert right == total
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("corpus", ["first-scan", "first-scan-2", "reported-7-readers"])
 def test_first_scans_are_right(corpus: str) -> None:
     cases, fillers = CORPUS / "open" / f"{corpus}.jsonl", Path(__file__).with_name("child_fillers.json")
@@ -288,7 +284,6 @@ def test_first_scans_are_right(corpus: str) -> None:
     assert faults == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scorer", "cases"),
     [("score_reverts.py", "revert-cases.jsonl"), ("score_reverts_2.py", "revert-cases-2.jsonl")],
@@ -299,7 +294,6 @@ def test_reverts_send_requests_that_aws_accepts(scorer: str, cases: str) -> None
     assert (faults, right) == ([], total)
 
 
-@pytest.mark.slow
 def test_real_aws_responses_are_read_and_compared() -> None:
     fillers = Path(__file__).with_name("child_fillers.json")  # Invented: no parent has children.
     cases = CORPUS / "open" / "aws-responses-2.jsonl"

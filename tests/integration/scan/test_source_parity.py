@@ -80,7 +80,6 @@ def list_rows_below_parity(found: Mapping[str, Counter[str]]) -> dict[str, tuple
     return {row: counts for row, counts in rows.items() if counts[0] < 0.95 * counts[1]}
 
 
-@pytest.mark.slow
 def test_sources_find_the_same_edits() -> None:
     found = count_found(ROOT / "tests" / "unit" / "compare" / "untouched.jsonl")
     assert found["cdkd"].total() > 100
@@ -89,7 +88,6 @@ def test_sources_find_the_same_edits() -> None:
 
 @needs_corpus
 @pytest.mark.recorded
-@pytest.mark.slow
 def test_sources_find_the_same_edits_of_recorded_resources() -> None:
     found = count_found(CORPUS / "readbacks.jsonl")
     assert Counter(MIN_FOUND_FOR_CDKD) - found["cdkd"] == Counter()

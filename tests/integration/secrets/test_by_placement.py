@@ -75,13 +75,11 @@ def planted(harness: LeakHarness) -> LeakHarness:
     return harness
 
 
-@pytest.mark.slow
 def test_no_placement_shows_in_any_output(planted: LeakHarness) -> None:
     counts = count_occurrences(collect_outputs(planted), PLACEMENTS.values())
     assert {value for value, count in counts.items() if count} == set()
 
 
-@pytest.mark.slow
 def test_every_placement_would_show_without_masking(
     planted: LeakHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -92,7 +90,6 @@ def test_every_placement_would_show_without_masking(
     assert {name for name, value in PLACEMENTS.items() if not counts[value]} == set()
 
 
-@pytest.mark.slow
 def test_requests_contain_no_masks_or_stray_secrets(planted: LeakHarness, leaks: Leaks) -> None:
     planted.run_cli("drift", STACK, "--revert", "--yes")
     planted.run_cli("drift", STACK, "--accept", "--yes")

@@ -36,14 +36,12 @@ def planted(harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> LeakHarnes
     return harness
 
 
-@pytest.mark.slow
 def test_report_formats(planted: LeakHarness, assert_no_leaks: Check) -> None:
     outputs = {name: planted.run_cli(*DRIFT, "--format", name) for name in ("text", "json", *FORMATS)}
     assert all("Policy" in text for text in outputs.values())
     assert_no_leaks(outputs)
 
 
-@pytest.mark.slow
 def test_revert_and_accept(planted: LeakHarness, assert_no_leaks: Check) -> None:
     outputs = {option: planted.run_cli(*DRIFT, option, "--yes") for option in ("--revert", "--accept")}
     stored = planted.read_new_objects()
@@ -58,7 +56,6 @@ def test_scanner(planted: LeakHarness, assert_no_leaks: Check) -> None:
     assert_no_leaks(outputs)
 
 
-@pytest.mark.slow
 def test_gate(planted: LeakHarness, assert_no_leaks: Check) -> None:
     steps = dict(planted.run_gate())
     assert '"results"' in steps["execute"]["execute: answer"]

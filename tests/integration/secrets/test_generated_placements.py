@@ -6,7 +6,6 @@ import random
 from collections.abc import Callable, Mapping
 from typing import Any
 
-import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -114,7 +113,6 @@ def perturb(value: Any, rng: random.Random) -> Any:
     return value
 
 
-@pytest.mark.slow
 @settings(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
 @given(resources=STACKS, seed=st.integers(0, 2**16), unread=st.sampled_from(sorted(ENCODINGS.values())))
 def test_no_placement_leaks(

@@ -148,7 +148,6 @@ def assert_sanitized(outputs: Outputs, text: str) -> None:
             assert not re.search(rf"^\s*{first}", output, re.MULTILINE), f"{name}: a forged line"
 
 
-@pytest.mark.sweep(3)
 @pytest.mark.parametrize("names", GROUPS, ids=" and ".join)
 def test_all_entry_points_escape_control_characters(harness: LeakHarness, names: tuple[str, ...]) -> None:
     text = "".join(HOSTILE[name] for name in names)
@@ -214,7 +213,6 @@ CONTROL_TEXT = st.text(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=8, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(text=CONTROL_TEXT)
 def test_generated_text_is_escaped(harness: LeakHarness, text: str) -> None:

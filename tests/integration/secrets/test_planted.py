@@ -88,7 +88,6 @@ class TestCli:
             {"accept": printed, "what is new in the state": _get_added_strings(before, writable.read_state())}
         )
 
-    @pytest.mark.slow
     def test_revert_errors_that_echo_the_request(self, writable: LeakHarness, assert_no_leaks: Check) -> None:
         before = writable.read_state()
         printed = writable.run_cli("drift", STACK, "--revert", "--yes", "--verbose")
@@ -97,7 +96,6 @@ class TestCli:
             {"revert": printed, "what is new in the state": _get_added_strings(before, writable.read_state())}
         )
 
-    @pytest.mark.slow
     def test_explaining_every_resource(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         _drop_cross_resource_canaries(planted)
         planted.run_scanner()
@@ -120,7 +118,6 @@ class TestCli:
         assert "opened" in outputs["history"]
         assert_no_leaks(outputs)
 
-    @pytest.mark.slow
     def test_reading_every_resource(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         _drop_cross_resource_canaries(planted)
         outputs = {name: planted.run_cli("read", STACK, name) for name in (*planted.resources, "Nobody")}
@@ -168,7 +165,6 @@ class TestScanner:
 
 
 class TestApprovalGate:
-    @pytest.mark.slow
     def test_plan_notifications_documents_and_logs(
         self, writable: LeakHarness, assert_no_leaks: Check
     ) -> None:
@@ -249,7 +245,6 @@ class TestFailures:
         writable.faults |= STAGES[stage]
         return writable
 
-    @pytest.mark.sweep(3)
     def test_on_the_command_line(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         arguments = ("--verbose", "--undeclared", "drift")
         outputs = {
@@ -259,11 +254,9 @@ class TestFailures:
         outputs["read"] = broken.run_cli("read", STACK, "Function")
         assert_no_leaks(outputs)
 
-    @pytest.mark.sweep(3)
     def test_in_the_scanner(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         assert_no_leaks(broken.run_scanner())
 
-    @pytest.mark.sweep(3)
     def test_in_the_gate(self, broken: LeakHarness, assert_no_leaks: Check) -> None:
         for _, outputs in broken.run_gate():
             assert_no_leaks(outputs)

@@ -260,13 +260,11 @@ def capture_outputs(
 
 @pytest.mark.parametrize("channel", CHANNELS.values(), ids=CHANNELS)
 class TestOutputChannels:
-    @pytest.mark.sweep(3)
     def test_channel_redacts_independently(
         self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:
         assert_no_leaks(capture_outputs(channel, channel.upstream_sites))
 
-    @pytest.mark.slow
     def test_leak_is_detected_without_channel_redaction(
         self, capture_outputs: CaptureOutputs, assert_no_leaks: Check, channel: OutputChannel
     ) -> None:

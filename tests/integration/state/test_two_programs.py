@@ -11,8 +11,6 @@ import pytest
 from tests.support.state.queue_stack import QueueStack, QueueStackFactory
 from tests.support.state.stepped_program import SteppedProgram
 
-pytestmark = pytest.mark.slow
-
 ProgramFactory: TypeAlias = Callable[[QueueStack], SteppedProgram]
 
 REVERT = ("drift", "Shop", "--revert", "--yes", "--concurrency", "1")

@@ -69,7 +69,6 @@ def stub_scan(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -
         monkeypatch.setattr(scan_many, "BatchScan", FakeScan)
 
 
-@pytest.mark.slow
 def test_loaded_states_are_bounded_by_batch_size() -> None:
     bucket = FakeStateStore()
     names = [f"S{number:05}" for number in range(10_000)]

@@ -135,7 +135,6 @@ def needs_name_rule(context: PropertyContext) -> bool:
     return context.is_list and not (has_rule or context.free)
 
 
-@pytest.mark.slow
 def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:
     contexts = [
         context

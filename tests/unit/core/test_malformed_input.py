@@ -198,7 +198,6 @@ TYPES = (
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.sampled_from(TYPES), st.data())
 def test_arbitrary_response_yields_a_read_result(

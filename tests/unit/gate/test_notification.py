@@ -129,7 +129,6 @@ class TestApprovalNotification:
         assert notification.text.count("WHAT WILL BE WRITTEN (live") == 1
         assert not [line for line in notification.text.splitlines() if line.startswith("Approved by")]
 
-    @pytest.mark.slow
     def test_huge_plan_is_truncated_to_fit(
         self, approval: Make, content: Make, links: NotificationLinks
     ) -> None:
@@ -170,7 +169,6 @@ class TestApprovalNotification:
         assert size < SNS_LIMIT
         assert size + size / shown > MAX_BYTES
 
-    @pytest.mark.slow
     def test_warnings_take_priority(self, approval: Make, content: Make, links: NotificationLinks) -> None:
         long = [{"path": f"P{n}" * 90, "from": "x" * 900, "to": "y" * 900} for n in range(60)]
         without_warnings = [make_resource(f"A{n:03}", changes=long) for n in range(300)]

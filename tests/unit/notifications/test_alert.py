@@ -247,7 +247,6 @@ def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, findin
 LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
 
 
-@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
 )

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-import pytest
-
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -77,7 +75,6 @@ def iter_faults(type_name: str, reader: str) -> Iterator[str]:
                 yield f"{type_name} {reader}: {(*path, name)} is skipped silently"
 
 
-@pytest.mark.slow
 def test_every_declared_property_is_compared_or_uneditable_or_a_gap() -> None:
     readers = [(spec.name, "sdk") for spec in list_types() if spec.has_reader]
     readers += ((name, "cc-api") for name in sorted(list_known_types()))

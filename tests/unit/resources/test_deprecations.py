@@ -13,7 +13,6 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-import pytest
 from botocore import xform_name
 from botocore.loaders import Loader
 
@@ -105,7 +104,6 @@ def find_deprecated(model: Mapping[str, Any], names: set[str]) -> Iterator[str]:
                 yield f"{name}.{field}"
 
 
-@pytest.mark.slow
 def test_no_deprecated_operation_or_field_is_used() -> None:
     modules: dict[Path, set[str]] = defaultdict(set)
     for path in FUNCTIONS.rglob("*.py"):

@@ -27,7 +27,6 @@ def test_harmful_edit_is_rated_high_enough(case: list[str]) -> None:
     assert any(level.rank <= SeverityLevel(floor).rank for level in rate(*edit))
 
 
-@pytest.mark.sweep(3)
 @pytest.mark.parametrize("case", PROTECTIONS, ids=[f"{case[2]}.{case[3]}" for case in PROTECTIONS])
 def test_protection_is_rated_in_both_directions(case: list[str]) -> None:
     floor, opposite, kind, path, safe, unsafe = case

@@ -121,7 +121,6 @@ IN_USE: dict[str, tuple[Callable[[Sandbox], None], str]] = {
 }
 
 
-@pytest.mark.sweep(2)
 @pytest.mark.parametrize("observed", [True, False])
 @pytest.mark.parametrize("case", IN_USE)
 def test_item_in_use_is_removed_only_by_path(sandbox: Sandbox, case: str, observed: bool) -> None:

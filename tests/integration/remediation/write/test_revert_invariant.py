@@ -208,13 +208,11 @@ def check_random_revert(
     assert not [reason for reason in reasons if "the update would" in reason or "internal error" in reason]
 
 
-@pytest.mark.sweep(8)
 @pytest.mark.parametrize("type_name", sorted(WRITABLE))
 def test_revert_writes_exactly_the_selection(sandbox: Sandbox, cloud: dict[str, Any], type_name: str) -> None:
     check_random_revert(sandbox, cloud, type_name, WRITABLE[type_name])
 
 
-@pytest.mark.sweep(20)
 @pytest.mark.parametrize("type_name", sorted(WRITABLE))
 def test_revert_of_a_cloudformation_stack_writes_exactly_the_selection(
     sandbox: Sandbox, cloud: dict[str, Any], type_name: str, monkeypatch: pytest.MonkeyPatch

@@ -239,7 +239,6 @@ EDITS: dict[str, tuple[Step, Step, str, str]] = {
 }
 
 
-@pytest.mark.sweep(6)
 @pytest.mark.parametrize(("before", "edit", "path", "operation"), EDITS.values(), ids=EDITS)
 def test_edit_is_reverted_by_one_request(
     bucket: BucketFixture, before: Step, edit: Step, path: str, operation: str

@@ -241,7 +241,6 @@ def test_case_and_order_of_cors_methods_do_not_matter(account: Account, gateway:
     assert_fully_compared(account.scan())
 
 
-@pytest.mark.slow
 def test_updates_of_a_sam_api_send_no_alert(
     account: Account, gateway: FakeApiGateway, run_scanner: Callable[[], Any]
 ) -> None:

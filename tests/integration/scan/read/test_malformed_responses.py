@@ -289,7 +289,6 @@ def list_incorrect_results(service: str, fault: str, monkeypatch: pytest.MonkeyP
     return wrong
 
 
-@pytest.mark.sweep(7)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("service", SERVICES)
 def test_malformed_response_fails_read_and_names_operation(

@@ -66,7 +66,7 @@ FILES = [
     pytest.param(ROOT / "tests" / "unit" / "compare" / "untouched.jsonl", id="bundled"),
     pytest.param(CORPUS / "readbacks.jsonl", id="recorded", marks=[needs_corpus, pytest.mark.recorded]),
 ]
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("file", FILES)]
+pytestmark = pytest.mark.parametrize("file", FILES)
 
 
 @cache
