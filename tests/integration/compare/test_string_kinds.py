@@ -1,4 +1,8 @@
-"""In every resource type, an edit of a string is hidden only where a rule says that both are equivalent."""
+"""In every resource type, an edit of a string is hidden only where a rule says that both are equivalent.
+
+The sweep samples the string properties of every registry type. Set `DRIFTWARDEN_SWEEP=full` to check all of
+them (about two minutes).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""List the string properties of a resource type."""
+"""Equivalent strings of each kind, and the string properties of a resource type."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Evaluate the writes that the lifecycle tests send against the session policies that the gate would use.
+"""Evaluate the writes that the revert tests send against the session policies that the gate would use.
 
 A write can use only declared actions, which `test_simulated_permissions.py` evaluates against the
 synthesized roles. The session policy is what depends on the request.

@@ -1,4 +1,4 @@
-"""Helpers that create and reconfigure an S3 bucket in lifecycle tests."""
+"""Helpers that create and reconfigure an S3 bucket in revert tests."""
 
 from __future__ import annotations
 

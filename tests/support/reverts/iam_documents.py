@@ -1,4 +1,4 @@
-"""IAM policy documents for lifecycle tests."""
+"""IAM policy documents for revert tests."""
 
 from __future__ import annotations
 

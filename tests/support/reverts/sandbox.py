@@ -1,4 +1,4 @@
-"""An emulated stack for lifecycle tests: record a baseline, cause drift, and remediate it."""
+"""An emulated stack for revert tests: record a baseline, cause drift, and remediate it."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""Strings are compared exactly unless a rule defines the property's kind.
-
-The sweep samples the string properties of every registry type. Set `DRIFTWARDEN_SWEEP=full` to check all of
-them (about two minutes).
-"""
+"""Strings are compared exactly unless a rule defines the property's kind."""
 
 from __future__ import annotations
 
