@@ -84,12 +84,16 @@ SOURCE_ADVICE: Final = {
 
 def format_cli_command(deployment: str, *arguments: str) -> str:
     """Return a shell-quoted `driftwarden` command line that addresses a deployment."""
-    option = () if deployment == DEFAULT_DEPLOYMENT else ("--deployment", deployment)
-    return shlex.join(("driftwarden", *arguments, *option))
+    words = ["driftwarden", *arguments]
+    if deployment != DEFAULT_DEPLOYMENT:
+        words += ["--deployment", deployment]
+    return shlex.join(words)
 
 
 def format_stack_command(deployment: str, verb: str, stack: StackId) -> str:
     """Return a `scan` or `explain` command that tells the stack from others of the same name."""
-    account = ("--account", stack.account) if stack.account else ()
-    location = (*account, "--stack-region", stack.region, "--source", stack.source.value)
+    location = []
+    if stack.account:
+        location += ["--account", stack.account]
+    location += ["--stack-region", stack.region, "--source", stack.source.value]
     return format_cli_command(deployment, verb, stack.name, *location)

@@ -59,6 +59,7 @@ def combine_any(answers: Iterable[Answer]) -> Answer:
     for answer in answers:
         if answer.is_yes:
             return YES
-        if answer.is_unknown and (result.is_no or answer.awaits_deployment > result.awaits_deployment):
+        is_preferred = answer.awaits_deployment and not result.awaits_deployment
+        if answer.is_unknown and (result.is_no or is_preferred):
             result = answer
     return result

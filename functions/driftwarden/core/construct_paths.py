@@ -39,9 +39,9 @@ def matches_stack(name: str, ref: StackRef, paths: Iterable[str] = ()) -> bool:
     """
     # The CDK names the stack `Prod/Shop` `Prod-Shop` by default.
     pattern = name.rstrip("/").replace("/", "-")
-    return any(fnmatchcase(stack, pattern) for stack in ref.lineage) or any(
-        contains_construct(name, path) for path in paths
-    )
+    if any(fnmatchcase(stack, pattern) for stack in ref.lineage):
+        return True
+    return any(contains_construct(name, path) for path in paths)
 
 
 def has_default_name(stack: str, path: str) -> bool:
@@ -64,16 +64,22 @@ def find_logical_id(name: str, paths: Mapping[str, str]) -> str:
     Raises:
         UsageError: Several resources match.
     """
-    if name in paths:
+    if not name or name in paths:
         return name
-    matches = [key for key, path in paths.items() if path and path == name] or sorted(
-        key
-        for key, path in paths.items()
-        if name and name in (_CDK_HASH.sub("", key), _DEFAULT_CHILD.sub("", path), shorten_path(path))
-    )
+
+    matches = [logical_id for logical_id, path in paths.items() if path == name]
+    if not matches:
+        matches = sorted(key for key, path in paths.items() if name in _list_short_names(key, path))
     if len(matches) > 1:
         raise UsageError(f"{name} is ambiguous. Use one of: {', '.join(matches)}.")
-    return matches[0] if matches else name
+    if not matches:
+        return name
+    return matches[0]
+
+
+def _list_short_names(logical_id: str, path: str) -> list[str]:
+    """Return other names of a resource, such as `Orders` for `Orders1A2B3C4D` and `Shop/Orders/Resource`."""
+    return [_CDK_HASH.sub("", logical_id), _DEFAULT_CHILD.sub("", path), shorten_path(path)]
 
 
 def find_selector(text: str, paths: Mapping[str, str]) -> str:
@@ -82,6 +88,10 @@ def find_selector(text: str, paths: Mapping[str, str]) -> str:
     Both parts can contain colons, so the longest construct path that exists is used.
     """
     for end in range(len(text), 0, -1):
-        if text[end : end + 1] in ("", ":") and (found := find_logical_id(text[:end], paths)) in paths:
-            return found + text[end:]
+        suffix = text[end:]
+        if suffix and not suffix.startswith(":"):
+            continue
+        logical_id = find_logical_id(text[:end], paths)
+        if logical_id in paths:
+            return logical_id + suffix
     return ""

@@ -13,4 +13,6 @@ _PREFIX: Final = "sha256-"
 def hash_credential_id(physical_id: str) -> str:
     """Return a digest of the key at the end of a physical id or ARN. A digest is returned unchanged."""
     key = re.split(r"[|/]", physical_id)[-1]
-    return key if key.startswith(_PREFIX) else _PREFIX + hashlib.sha256(key.encode()).hexdigest()[:16]
+    if key.startswith(_PREFIX):
+        return key
+    return _PREFIX + hashlib.sha256(key.encode()).hexdigest()[:16]

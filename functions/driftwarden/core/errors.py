@@ -190,7 +190,9 @@ def summarize_error(error: BaseException) -> str:
         return str(error)
     locations = _list_frame_locations(error)
     locations = [location for location in locations if location.startswith("driftwarden.")] or locations
-    return f"{type(error).__name__} at {locations[-1]}" if locations else type(error).__name__
+    if locations:
+        return f"{type(error).__name__} at {locations[-1]}"
+    return type(error).__name__
 
 
 def log_internal_error(log: logging.Logger, message: str, error: BaseException) -> str:
@@ -212,8 +214,15 @@ def log_internal_error(log: logging.Logger, message: str, error: BaseException) 
             summarize_error(cause),
             ", ".join(_list_frame_locations(cause)) or "none",
         )
-        cause = cause.__cause__ or (None if cause.__suppress_context__ else cause.__context__)
+        cause = get_cause(cause)
     return summarize_error(error)
+
+
+def get_cause(error: BaseException) -> BaseException | None:
+    """Return the earlier error that a traceback would show, if any."""
+    if error.__cause__ or error.__suppress_context__:
+        return error.__cause__
+    return error.__context__
 
 
 def _list_frame_locations(error: BaseException) -> list[str]:

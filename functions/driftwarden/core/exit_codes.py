@@ -32,8 +32,11 @@ def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | N
         policy = replace(report.policy, fail_on=fail_on or report.policy.fail_on)
         if any(counts_as_drift(finding, policy) for finding in report.findings):
             return DRIFTED
-        incomplete = incomplete or report.is_unsettled or any(map(is_incomplete, report.resources))
-    return INCOMPLETE if incomplete else CLEAN
+        if report.is_unsettled or any(map(is_incomplete, report.resources)):
+            incomplete = True
+    if incomplete:
+        return INCOMPLETE
+    return CLEAN
 
 
 def is_incomplete(resource: ResourceResult) -> bool:
@@ -61,7 +64,11 @@ def is_checked(resource: ResourceResult) -> bool:
 
 def combine_exit_codes(*statuses: int) -> int:
     """Combine exit codes; DRIFTED takes precedence over INCOMPLETE."""
-    return next((status for status in (DRIFTED, INCOMPLETE) if status in statuses), CLEAN)
+    if DRIFTED in statuses:
+        return DRIFTED
+    if INCOMPLETE in statuses:
+        return INCOMPLETE
+    return CLEAN
 
 
 def get_not_compared_cause(resource: ResourceResult) -> NotComparedCause | None:

@@ -70,9 +70,11 @@ def complete_id(text: str, ids: Collection[str]) -> str:
     if len(matches) > 1:
         raise UsageError(f"The id {text} is cut off. Use one of: {join_names(matches, _MAX_LISTED)}.")
     if not matches:
-        close = "".join(f" Did you mean: {item}?" for item in find_similar(text, ids)[:1])
+        message = describe_unknown_id(text)
+        if similar := find_similar(text, ids):
+            message += f" Did you mean: {similar[0]}?"
         raise UsageError(
-            f"{describe_unknown_id(text)}{close} The id is mistyped, the finding has ended, or its resource "
+            f"{message} The id is mistyped, the finding has ended, or its resource "
             "could not be read. Scan the stack to see its current findings."
         )
     return matches[0]
@@ -113,7 +115,9 @@ def find_stack(
     if len(matches) > 1:
         names = " and ".join(f"{stack.name} in {stack.region}" for stack in matches)
         raise UsageError(f"The id {ids[0]} matches the stacks {names}. Name the stack instead of the id.")
-    return matches[0] if matches else None
+    if not matches:
+        return None
+    return matches[0]
 
 
 @lru_cache(maxsize=64)

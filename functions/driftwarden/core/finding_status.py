@@ -37,8 +37,10 @@ class ChangeActor:
     @property
     def description(self) -> str:
         """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
-        role = f" (role {self.role})" if self.role else ""
-        text = f"{self.person}{role}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
+        actor = self.person
+        if self.role:
+            actor += f" (role {self.role})"
+        text = f"{actor}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
         return _QUALIFIERS[self.certainty] + ", or ".join((text, *self.others))
 
 

@@ -41,8 +41,6 @@ class Source(StrEnum):
 
     TEMPLATE = "template"
     CAPTURE = "capture"
-    ACCEPTANCE = "acceptance"
-    """Only in reports of release 0.4.0."""
     SNAPSHOT = "snapshot"
     NONE = "none"
 
@@ -126,7 +124,9 @@ class Finding:
     @property
     def value_hash(self) -> str:
         """The keyed hash of the live value, or "" if the scan had no key."""
-        return self.evidence.observation.hash if self.evidence else ""
+        if not self.evidence:
+            return ""
+        return self.evidence.observation.hash
 
     @property
     def is_masked(self) -> bool:
@@ -136,7 +136,9 @@ class Finding:
     @property
     def masked_id(self) -> str:
         """The id if the path has a mask, because it then cannot be computed from the path. Otherwise ""."""
-        return self.id if any("***" in str(segment) for segment in self.path) else ""
+        if not any("***" in str(segment) for segment in self.path):
+            return ""
+        return self.id
 
 
 class GapCause(StrEnum):
@@ -176,7 +178,7 @@ class Gap:
         if self.cause is GapCause.UNRETURNED and not self.fixable:
             # A field that no read returns is no part of a finding on the list or object around it.
             return is_within(path, [self.path])
-        is_code = (path, self.path) == (("CodeSha256",), ("Code",))
+        is_code = path == ("CodeSha256",) and self.path == ("Code",)
         return overlaps(path, [self.path]) or (is_code and self.fixable)
 
 
@@ -242,7 +244,9 @@ class DriftPolicy:
         """Return whether the settings select a kind of finding."""
         if kind is Kind.TEMPLATE_MISMATCH:
             return self.strict
-        return kind not in (Kind.UNDECLARED, Kind.ADDITION) or self.undeclared == "drift"
+        if kind in (Kind.UNDECLARED, Kind.ADDITION):
+            return self.undeclared == "drift"
+        return True
 
 
 def counts_as_drift(finding: Finding, policy: DriftPolicy) -> bool:

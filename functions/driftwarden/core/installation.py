@@ -29,10 +29,11 @@ class Installation(StrEnum):
     @property
     def deploy_advice(self) -> str:
         """How to update the deployment."""
-        return {
-            Installation.CONFIG_FILE: "run `make deploy`",
-            Installation.CDK_APP: "deploy the CDK app that contains Driftwarden",
-        }.get(self, "update Driftwarden's stack in CloudFormation")
+        if self is Installation.CONFIG_FILE:
+            return "run `make deploy`"
+        if self is Installation.CDK_APP:
+            return "deploy the CDK app that contains Driftwarden"
+        return "update Driftwarden's stack in CloudFormation"
 
     def advise(self, change: str, for_template: str = "") -> str:
         """Say where to make a change, such as "raise max_concurrency", and how to deploy it.
@@ -44,8 +45,10 @@ class Installation(StrEnum):
         Returns:
             The advice, or "" if this installation does not have the setting.
         """
-        if self in (Installation.TEMPLATE, Installation.NONE):
-            return for_template if self is Installation.TEMPLATE else ""
+        if self is Installation.NONE:
+            return ""
+        if self is Installation.TEMPLATE:
+            return for_template
         place = "watched-stacks.toml" if self is Installation.CONFIG_FILE else "Driftwarden's constructs"
         return f"{change} in {place}, then {self.deploy_advice}"
 

@@ -14,13 +14,20 @@ KEY_FIELDS: Final = (
 
 def get_element_name(element: Any) -> str | None:
     """Return a string itself, or an object's first key field. Return None if there is none."""
-    names = map(element.get, KEY_FIELDS) if isinstance(element, Mapping) else [element]
-    return next((name for name in names if isinstance(name, str)), None)
+    if isinstance(element, str):
+        return element
+    if isinstance(element, Mapping):
+        for field in KEY_FIELDS:
+            name = element.get(field)
+            if isinstance(name, str):
+                return name
+    return None
 
 
 def make_unique(key: str, taken: Container[str]) -> str:
     """Return `key`, or the first of `key~2`, `key~3` and so on that is not taken."""
-    unique, count = key, 1
+    unique = key
+    count = 1
     while unique in taken:
         count += 1
         unique = f"{key}~{count}"
@@ -41,5 +48,6 @@ def index_entries(value: Any) -> dict[str, Any]:
 
 def index_by(field: str, elements: Any) -> dict[str, Mapping[str, Any]]:
     """Index a list of objects by `field`, skipping elements that lack it. Any other value gives `{}`."""
-    items = elements if isinstance(elements, list) else []
-    return {item[field]: item for item in items if isinstance(item, Mapping) and field in item}
+    if not isinstance(elements, list):
+        return {}
+    return {item[field]: item for item in elements if isinstance(item, Mapping) and field in item}

@@ -12,7 +12,8 @@ def diff_lists(state: Iterable[Any], aws: Iterable[Any]) -> tuple[list[Any], lis
     Returns:
         The `(removed, added)` elements, in their original order.
     """
-    removed, added = [], list(aws)
+    removed = []
+    added = list(aws)
     for element in state:
         try:
             added.remove(element)

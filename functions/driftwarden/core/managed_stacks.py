@@ -58,7 +58,9 @@ class ManagingTool:
     def find_routine_change(self, resource_type: str, path: Path, expected: Any, live: Any) -> str:
         """Return the description of the routine change that explains a difference, or ""."""
         for change in self.routine:
-            patterns = map(parse_path, change.paths.split() if change.resource_type == resource_type else ())
+            if change.resource_type != resource_type:
+                continue
+            patterns = map(parse_path, change.paths.split())
             if any(matches_path(pattern, path) for pattern in patterns) and change.matches(expected, live):
                 return change.description
         return ""

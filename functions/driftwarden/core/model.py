@@ -103,7 +103,9 @@ class UnknownValue:
     @property
     def cause(self) -> NotComparedCause:
         """The cause to report. Only a fixable one makes a scan incomplete."""
-        return NotComparedCause.REFUSED if self.fixable else NotComparedCause.UNRESOLVED_TOKEN
+        if self.fixable:
+            return NotComparedCause.REFUSED
+        return NotComparedCause.UNRESOLVED_TOKEN
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -204,7 +206,9 @@ class ResourceState:
     @property
     def baseline(self) -> Properties:
         """The expected properties: those observed after the deploy, or else the template's."""
-        return self.properties if self.observed is None else self.observed
+        if self.observed is None:
+            return self.properties
+        return self.observed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -307,18 +311,19 @@ class FailedOperation:
 class StackState:
     """What one stack declares.
 
-    `foreign_regions` are other regions from which the stack or an ancestor read outputs or imports. They make
-    a secret reference without a region ambiguous. `acceptances_error` says why the stack's acceptances could
-    not be loaded.
-    `acceptances` are keyed by logical id. They are no part of `records`, so that no reader or comparison can
-    see them.
-    `list_relatives` is `StackSource.list_relatives` for this stack.
-    `iter_versions` yields the properties with which a resource was deployed, newest first, and UNKNOWN where
-    they are not recorded. The last item is those of its import, or ABSENT if a deployment created it. It
-    raises StateError if the history cannot be read that far. cdkd keeps no history.
-    `is_stable` is False during a CloudFormation deployment, and after one that failed.
-    `failed_operation` is set if the stack has failed, or is nested in one that has.
-    `deployment_started_at` (ISO 8601) and `deployment_role` describe CloudFormation's last stack operation.
+    Attributes:
+        foreign_regions: Other regions from which the stack or an ancestor read outputs or imports. They make
+            a secret reference without a region ambiguous.
+        list_relatives: `StackSource.list_relatives` for this stack.
+        iter_versions: Yields the properties with which a resource was deployed, newest first, and UNKNOWN
+            where they are not recorded. The last item is those of its import, or ABSENT if a deploy created
+            it. Raises StateError if the history cannot be read that far. cdkd keeps no history.
+        acceptances: By logical id. They are no part of `records`, so no reader or comparison can see them.
+        acceptances_error: Why the acceptances could not be loaded.
+        is_stable: False during a CloudFormation deploy, and after one that failed.
+        failed_operation: Set if the stack has failed, or is nested in one that has.
+        deployment_started_at: When CloudFormation's last stack operation started (ISO 8601).
+        deployment_role: The role of that operation.
     """
 
     ref: StackRef

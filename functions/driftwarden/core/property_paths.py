@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from itertools import chain
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Path
@@ -22,7 +21,9 @@ def overlaps(path: Path, others: Iterable[Path]) -> bool:
 def get_value(root: Any, path: Path) -> Any:
     """Return the value at a path of map keys, or ABSENT."""
     for step in path:
-        root = root.get(step, ABSENT) if isinstance(root, Mapping) else ABSENT
+        if not isinstance(root, Mapping):
+            return ABSENT
+        root = root.get(step, ABSENT)
     return root
 
 
@@ -37,7 +38,9 @@ def replace_value(root: Any, path: Path, value: Any) -> Any:
     if not path:
         return value
     if not isinstance(root, Mapping):
-        return root if value is ABSENT else replace_value({}, path, value)
+        if value is ABSENT:
+            return root
+        return replace_value({}, path, value)
     members = {**root, path[0]: replace_value(root.get(path[0], ABSENT), path[1:], value)}
     return {name: member for name, member in members.items() if member is not ABSENT}
 
@@ -46,11 +49,17 @@ def iter_nodes(value: Any, *, include_keys: bool = False) -> Iterator[Any]:
     """Yield a JSON value and everything nested in it, parents first. An included key precedes its value."""
     pending = [value]
     while pending:
-        yield (node := pending.pop())
-        if not isinstance(node, str) and isinstance(node, Mapping | list | tuple):
-            if isinstance(node, Mapping):
-                node = [*chain(*node.items())] if include_keys else [*node.values()]
+        node = pending.pop()
+        yield node
+        if isinstance(node, str):  # The most common case, and faster to test than a Mapping.
+            continue
+        if isinstance(node, list | tuple):
             pending += reversed(node)
+        elif isinstance(node, Mapping):
+            for key, item in reversed(list(node.items())):
+                pending.append(item)
+                if include_keys:
+                    pending.append(key)
 
 
 def iter_strings(value: Any) -> Iterator[str]:
@@ -60,14 +69,19 @@ def iter_strings(value: Any) -> Iterator[str]:
 
 def iter_fields(value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the key and value of every map entry in a JSON value, at any depth."""
-    return (field for node in iter_nodes(value) if isinstance(node, Mapping) for field in node.items())
+    for node in iter_nodes(value):
+        if isinstance(node, Mapping):
+            yield from node.items()
 
 
 def iter_leaves(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
     """Yield everything but maps, lists and keys with its path, which includes list indexes."""
-    if isinstance(value, Mapping | list):
-        for step, item in value.items() if isinstance(value, Mapping) else enumerate(value):
-            yield from iter_leaves(item, (*path, step))
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from iter_leaves(item, (*path, key))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from iter_leaves(item, (*path, index))
     else:
         yield path, value
 
@@ -85,7 +99,9 @@ def map_keys(value: Any, convert: Callable[[str], str]) -> Any:
     """Return a copy of a JSON value with `convert` applied to the keys of its maps, at any depth."""
     if isinstance(value, Mapping):
         return {convert(key): map_keys(item, convert) for key, item in value.items()}
-    return [map_keys(item, convert) for item in value] if isinstance(value, list | tuple) else value
+    if not isinstance(value, list | tuple):
+        return value
+    return [map_keys(item, convert) for item in value]
 
 
 def iter_differing_paths(before: Any, after: Any, path: Path) -> Iterator[Path]:
@@ -106,4 +122,6 @@ def prune(value: Any, keep: Callable[[Any], bool]) -> Any:
     """Return a copy of a JSON value without the map entries and list elements that `keep` rejects."""
     if isinstance(value, Mapping):
         return {key: prune(item, keep) for key, item in value.items() if keep(item)}
-    return [prune(item, keep) for item in value if keep(item)] if isinstance(value, list | tuple) else value
+    if not isinstance(value, list | tuple):
+        return value
+    return [prune(item, keep) for item in value if keep(item)]

@@ -13,6 +13,7 @@ from driftwarden.core.formatting.paths import format_path, matches_path, parse_p
 from driftwarden.core.model import Path
 
 NOT_SELECTED: Final = "not selected"
+_WHOLE_RESOURCE: Final = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,18 +47,21 @@ class ResourceSelector:
         """Return whether a path or one of its ancestors is selected."""
         if not self.paths:
             return True
-        selected = self.paths.get(logical_id)
-        return selected is not None and (
-            not selected or any(matches_path(prefix, path) for prefix in selected)
-        )
+        return any(matches_path(prefix, path) for prefix in self._list_selected(logical_id))
 
     def names(self, logical_id: str, path: Path) -> bool:
         """Return whether a path itself is selected, rather than only an ancestor or its resource.
 
         The empty path is that of a deleted resource, which its logical id selects.
         """
-        selected = (self.paths[logical_id] or ((),)) if logical_id in self.paths else ()
+        selected = self._list_selected(logical_id)
         return any(len(own) == len(path) and matches_path(own, path) for own in selected)
+
+    def _list_selected(self, logical_id: str) -> list[Path]:
+        """Return the selected paths of a resource. The empty path stands for all of it."""
+        if logical_id not in self.paths:
+            return []
+        return list(self.paths[logical_id]) or [()]
 
     def describe_unmatched(self, findings: Collection[Finding]) -> Iterator[str]:
         """Yield a message for each selected path without a finding, suggesting an ancestor that has one."""
@@ -67,8 +71,10 @@ class ResourceSelector:
                 if any(not changed or matches_path(path, changed) for changed in differing):
                     continue
                 parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]
-                hint = f"; the change is reported at {parents[0]}: select that path" if parents else ""
-                yield f"nothing differs at {logical_id}:{format_path(path)}{hint}"
+                message = f"nothing differs at {logical_id}:{format_path(path)}"
+                if parents:
+                    message += f"; the change is reported at {parents[0]}: select that path"
+                yield message
 
 
 SELECT_ALL: Final = ResourceSelector()
@@ -79,8 +85,10 @@ def _parse_selection(text: str) -> tuple[str, tuple[Path, ...]]:
     name, colon, path = text.partition(":")
     if not name or (colon and not path):
         raise UsageError(f"{text!r} is not a valid selector: use LOGICAL_ID or LOGICAL_ID:PATH.")
+    if not path:
+        return name, _WHOLE_RESOURCE
     try:
-        return name, (parse_path(path),) if path else ()
+        return name, (parse_path(path),)
     except ValueError:
         raise UsageError(
             f"The path {path!r} is invalid; quote segments that contain dots or brackets."
@@ -91,6 +99,8 @@ def _merge(selections: Iterable[tuple[str, tuple[Path, ...]]]) -> ResourceSelect
     """Combine the paths of each logical id. A whole resource includes any of its paths."""
     merged: dict[str, tuple[Path, ...]] = {}
     for name, paths in selections:
-        is_whole = not paths or merged.get(name) == ()
-        merged[name] = () if is_whole else (*merged.get(name, ()), *paths)
+        if paths == _WHOLE_RESOURCE or merged.get(name) == _WHOLE_RESOURCE:
+            merged[name] = _WHOLE_RESOURCE
+        else:
+            merged[name] = (*merged.get(name, ()), *paths)
     return ResourceSelector(paths=merged)

@@ -34,7 +34,8 @@ class StackQuery:
         """Parse `NAME`, `ACCOUNT/NAME` or `ACCOUNT`, with `--account`, `--stack-region` and `--source`."""
         account = options.get("account", "")
         if match := re.fullmatch(r"(\d{12})(?:/(.+))?", text):
-            account, text = match[1], match[2] or "*"
+            account = match[1]
+            text = match[2] or "*"
         regions = tuple(region for region in options.get("regions", ()) if region != ALL_REGIONS)
         return cls(text, account, regions, options.get("source"))
 
@@ -45,8 +46,9 @@ class StackQuery:
 
     def allows(self, stack: StackId) -> bool:
         """Return whether the account, region and source match. cdkd's legacy state can lack a region."""
-        is_in_region = not (self.regions and stack.region) or stack.region in self.regions
-        return is_in_region and self.account in ("", stack.account) and self.source in (None, stack.source)
+        if self.regions and stack.region and stack.region not in self.regions:
+            return False
+        return self.account in ("", stack.account) and self.source in (None, stack.source)
 
     def matches(self, stack: StackId) -> bool:
         """Return whether the name and the options match."""
@@ -63,18 +65,21 @@ class StackQuery:
         """Return the error for a query that matches none of the known stacks, with a suggestion."""
         if is_finding_id(self.name):
             return f"{describe_unknown_id(self.name)} Check the id, the account and --deployment."
-        name = format_untrusted("/".join(filter(None, (self.account, self.name))))
-        return f"No stack matches {name}. {self.suggest(known)}".rstrip()
+        name = self.name
+        if self.account:
+            name = f"{self.account}/{name}"
+        return f"No stack matches {format_untrusted(name)}. {self.suggest(known)}".rstrip()
 
     def suggest(self, known: Collection[StackId]) -> str:
         """Return a sentence with the known stacks that the user may mean, or "" if there is none."""
-        if elsewhere := [
-            stack for stack in set(known) if self._matches_name(stack) and not self.allows(stack)
-        ]:
+        elsewhere = [stack for stack in set(known) if self._matches_name(stack) and not self.allows(stack)]
+        if elsewhere:
             return f"Did you mean: {format_choices(elsewhere)}?"
         if re.fullmatch(r"[0-9a-f]{8,12}", self.name):
             return "If this is the start of a finding id, copy the complete id."
-        return suggest_names(self.name, {stack.name for stack in known}, "The stacks are") if known else ""
+        if not known:
+            return ""
+        return suggest_names(self.name, {stack.name for stack in known}, "The stacks are")
 
     def _matches_name(self, stack: StackId) -> bool:
         if is_finding_id(self.name):
@@ -98,9 +103,10 @@ def require_unique(stacks: Sequence[StackId]) -> None:
 def format_choices(stacks: Sequence[StackId]) -> str:
     """Return the arguments that select each stack, such as `111122223333/Shop --stack-region eu-west-1`."""
     has_sources = len({stack.source for stack in stacks}) > 1
-    choices = (
-        f"{stack.account}/{stack.name} --stack-region {stack.region}".removeprefix("/")
-        + (f" --source {stack.source}" if has_sources else "")
-        for stack in sorted(stacks)
-    )
-    return join_names(list(map(format_untrusted, choices)), _MAX_CHOICES)
+    choices = []
+    for stack in sorted(stacks):
+        choice = f"{stack.account}/{stack.name} --stack-region {stack.region}".removeprefix("/")
+        if has_sources:
+            choice += f" --source {stack.source}"
+        choices.append(format_untrusted(choice))
+    return join_names(choices, _MAX_CHOICES)

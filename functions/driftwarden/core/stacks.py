@@ -28,13 +28,16 @@ class StackRef:
     @classmethod
     def from_qualified_name(cls, qualified_name: str, region: str) -> StackRef:
         """Parse a `qualified_name`."""
-        name = qualified_name.removeprefix(_CLOUDFORMATION_QUALIFIER)
-        return cls(name, region, SourceKind.CDKD if name == qualified_name else SourceKind.CLOUDFORMATION)
+        if not qualified_name.startswith(_CLOUDFORMATION_QUALIFIER):
+            return cls(qualified_name, region, SourceKind.CDKD)
+        return cls(qualified_name.removeprefix(_CLOUDFORMATION_QUALIFIER), region, SourceKind.CLOUDFORMATION)
 
     @property
     def qualified_name(self) -> str:
         """The name in storage keys: `Shop` for a cdkd stack, and `cfn.Shop` for a CloudFormation stack."""
-        return self.name if self.source == SourceKind.CDKD else f"{_CLOUDFORMATION_QUALIFIER}{self.name}"
+        if self.source == SourceKind.CDKD:
+            return self.name
+        return f"{_CLOUDFORMATION_QUALIFIER}{self.name}"
 
     @property
     def has_unique_key(self) -> bool:
@@ -90,7 +93,10 @@ class StackId:
     @property
     def description(self) -> str:
         """The stack in a sentence, such as `Shop in eu-west-1 of account 111122223333`."""
-        return f"{self.name} in {self.region}" + (f" of account {self.account}" if self.account else "")
+        text = f"{self.name} in {self.region}"
+        if self.account:
+            text += f" of account {self.account}"
+        return text
 
 
 class StackFieldsMixin:

@@ -43,7 +43,10 @@ def _format_errors(source: str, text: str, error: ValidationError, example: str)
     for detail in error.errors(include_url=False):
         key = ".".join(str(part) for part in detail["loc"])
         reason = _describe_error(detail["type"], detail["msg"], key.rpartition(".")[2], example)
-        messages.append(": ".join(filter(None, (f"{source}:{find_line(text, detail['loc'])}", key, reason))))
+        location = f"{source}:{find_line(text, detail['loc'])}"
+        if key:
+            location += f": {key}"
+        messages.append(f"{location}: {reason}")
     return messages
 
 
@@ -60,18 +63,32 @@ def find_line(text: str, loc: tuple[int | str, ...]) -> int:
 
     tomllib keeps no positions, so this searches for headers and keys at the start of a line.
     """
-    table, rest = str(loc[0]) if loc else "", loc[1:]
-    nth = 0
-    if rest and isinstance(rest[0], int):
-        nth, rest = rest[0], rest[1:]
-    key = str(rest[0]) if rest else table
-    best_line, seen, inside = 1, -1, len(loc) == 1
+    if not loc:
+        return 1
+    table, position, key = _split_location(loc)
+
+    header_line = 1
+    tables_seen = 0
+    is_in_table = len(loc) == 1  # A top-level key comes before the first header.
     for number, line in enumerate(text.splitlines(), start=1):
-        header = re.match(r"\s*\[\[?\s*([\w.-]+)\s*\]", line)
-        if header:
-            seen += header[1] == table
-            inside = header[1] == table and seen == nth
-            best_line = number if inside else best_line
-        elif key and inside and re.match(rf"\s*[\"']?{re.escape(key)}[\"']?\s*=", line):
+        if header := re.match(r"\s*\[\[?\s*([\w.-]+)\s*\]", line):
+            is_in_table = header[1] == table and tables_seen == position
+            if header[1] == table:
+                tables_seen += 1
+            if is_in_table:
+                header_line = number
+        elif key and is_in_table and re.match(rf"\s*[\"']?{re.escape(key)}[\"']?\s*=", line):
             return number
-    return best_line
+    return header_line
+
+
+def _split_location(loc: tuple[int | str, ...]) -> tuple[str, int, str]:
+    """Return the table, its position among those of that name, and the key: `("ignore", 2, "path")`."""
+    table, *rest = loc
+    position = 0
+    if rest and isinstance(rest[0], int):
+        position = rest[0]
+        rest = rest[1:]
+    if not rest:
+        return str(table), position, str(table)
+    return str(table), position, str(rest[0])

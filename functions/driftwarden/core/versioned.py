@@ -92,11 +92,12 @@ class VersionedModel(ExtensibleModel):
 
         Items are converted one at a time, because a list can have tens of thousands.
         """
-        lists = {
-            name: field.alias
-            for name, field in type(self).model_fields.items()
-            if isinstance(value := getattr(self, name), list) and value
-        }
+        lists = {}
+        for name, field in type(self).model_fields.items():
+            value = getattr(self, name)
+            if isinstance(value, list) and value:
+                lists[name] = field.alias
+
         stream = BytesIO()
         stream.write(b'{\n  "schemaVersion": %d' % self.schema_version)
         for key, value in self._dump(exclude={"schema_version", *lists}).items():
@@ -104,8 +105,9 @@ class VersionedModel(ExtensibleModel):
         for name, alias in lists.items():
             separator = b",\n  %s: [" % dumps(alias)
             for item in getattr(self, name):
-                ((value,),) = self.model_copy(update={name: [item]})._dump(include={name}).values()
-                stream.write(b"%s\n    %s" % (separator, dumps(value)))
+                single = self.model_copy(update={name: [item]})
+                (items,) = single._dump(include={name}).values()
+                stream.write(b"%s\n    %s" % (separator, dumps(items[0])))
                 separator = b","
             stream.write(b"\n  ]")
         stream.write(b"\n}\n")
@@ -120,37 +122,57 @@ def _merge_unknown_fields(new: Any, old: Any) -> Any:
     if new is old or type(new) is not type(old):
         return new
     if hasattr(new, "key_fields"):
-        return _merge_part(new, old) if _get_key(new) == _get_key(old) else new
+        if _get_key(new) != _get_key(old):
+            return new
+        return _merge_part(new, old)
     if isinstance(new, dict):
         changed = _merge_children(new, old)
-        return new | changed if changed else new
+        if not changed:
+            return new
+        return new | changed
     if isinstance(new, list | tuple) and new and getattr(new[0], "key_fields", ()):
-        previous = {_get_key(item): item for item in old}
-        changed = _merge_children(
-            dict(enumerate(new)), {index: previous.get(_get_key(item)) for index, item in enumerate(new)}
-        )
-        return type(new)(changed.get(index, item) for index, item in enumerate(new)) if changed else new
+        return _merge_items(new, old)
     return new
+
+
+def _merge_items(new: Any, old: Any) -> Any:
+    """Merge each item of a list or tuple with the old item that has the same key."""
+    previous = {_get_key(item): item for item in old}
+    merged = [_merge_unknown_fields(item, previous.get(_get_key(item))) for item in new]
+    if all(after is before for after, before in zip(merged, new, strict=True)):
+        return new
+    return type(new)(merged)
 
 
 def _merge_part(new: Any, old: Any) -> Any:
     """Merge two models, or two dataclasses with an `unknown_fields` attribute."""
     if isinstance(new, ExtensibleModel):
         changed = _merge_children(vars(new), vars(old)) | old.model_extra
-        return new.model_copy(update=changed) if changed else new
-    changed = _merge_children(*({f.name: getattr(part, f.name) for f in fields(part)} for part in (new, old)))
+        if not changed:
+            return new
+        return new.model_copy(update=changed)
+    changed = _merge_children(_get_fields(new), _get_fields(old))
     if old.unknown_fields:
         changed["unknown_fields"] = old.unknown_fields
-    return replace(new, **changed) if changed else new
+    if not changed:
+        return new
+    return replace(new, **changed)
 
 
 def _merge_children(new: dict[Any, Any], old: dict[Any, Any]) -> dict[Any, Any]:
     """Return the values of `new` that gain unknown fields."""
-    return {
-        key: merged
-        for key, value in new.items()
-        if not isinstance(value, str) and (merged := _merge_unknown_fields(value, old.get(key))) is not value
-    }
+    changed = {}
+    for key, value in new.items():
+        if isinstance(value, str):
+            continue
+        merged = _merge_unknown_fields(value, old.get(key))
+        if merged is not value:
+            changed[key] = merged
+    return changed
+
+
+def _get_fields(part: Any) -> dict[str, Any]:
+    return {field.name: getattr(part, field.name) for field in fields(part)}
 
 
 def _get_key(part: Any) -> tuple[Any, ...]:

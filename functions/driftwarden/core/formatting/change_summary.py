@@ -63,12 +63,17 @@ def format_change_summary(entry: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _summarize_elements(name: str, elements: list[Any], max_elements: int) -> dict[str, Any]:
-    formatted = {name: [format_excerpt(element) for element in elements[:max_elements]]} if elements else {}
-    return {**formatted, **({f"{name}More": more} if (more := len(elements) - max_elements) > 0 else {})}
+    summary: dict[str, Any] = {}
+    if elements:
+        summary[name] = [format_excerpt(element) for element in elements[:max_elements]]
+    if len(elements) > max_elements:
+        summary[f"{name}More"] = len(elements) - max_elements
+    return summary
 
 
 def _format_side(entry: Mapping[str, Any], name: str) -> str:
     if name not in entry:
         return _ABSENT_LABEL
-    text: str = entry[name] if "shortened" in entry else format_json(entry[name])
-    return text
+    if "shortened" in entry:
+        return str(entry[name])
+    return format_json(entry[name])

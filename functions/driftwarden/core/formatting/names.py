@@ -15,26 +15,32 @@ _MAX_LISTED = 5
 def format_untrusted(value: object, limit: int = 200) -> str:
     """Convert a value to a string, truncate it to `limit` characters and escape control characters."""
     text = str(value)
-    return escape_controls(text if len(text) <= limit else f"{text[:limit]}...")
+    if len(text) > limit:
+        text = f"{text[:limit]}..."
+    return escape_controls(text)
 
 
 def format_stack_name(ref: StackRef) -> str:
     """Format `name (region)`, or only the name if the region is unknown."""
-    return (
-        f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)})"
-        if ref.region
-        else format_untrusted(ref.name)
-    )
+    if ref.region:
+        return f"{format_untrusted(ref.name)} ({format_untrusted(ref.region)})"
+    return format_untrusted(ref.name)
 
 
 def format_s3_uri(bucket: str, key: str = "") -> str:
     """Format `s3://bucket/key` for display, or `s3://bucket` without a key."""
-    return f"s3://{format_untrusted(bucket)}" + (f"/{format_untrusted(key, _MAX_KEY_LENGTH)}" if key else "")
+    uri = f"s3://{format_untrusted(bucket)}"
+    if key:
+        uri += f"/{format_untrusted(key, _MAX_KEY_LENGTH)}"
+    return uri
 
 
 def join_names(names: Sequence[str], limit: int) -> str:
     """Join the first `limit` names and count the rest: `a, b and 3 more`."""
-    return ", ".join(names[:limit]) + (f" and {len(names) - limit:,} more" if len(names) > limit else "")
+    text = ", ".join(names[:limit])
+    if len(names) > limit:
+        text += f" and {len(names) - limit:,} more"
+    return text
 
 
 def find_similar(name: str, names: Iterable[str]) -> list[str]:
@@ -52,9 +58,13 @@ def suggest_names(name: str, names: Collection[str], label: str) -> str:
 
 def truncate_list(texts: Sequence[str], limit: int) -> list[str]:
     """Return the first `limit` texts, followed by `and 3 more` if there are others."""
-    return [*texts[:limit], f"and {len(texts) - limit:,} more"] if len(texts) > limit else list(texts)
+    if len(texts) > limit:
+        return [*texts[:limit], f"and {len(texts) - limit:,} more"]
+    return list(texts)
 
 
 def format_count(number: int, noun: str) -> str:
     """Format a count with its noun, such as `1 resource` or `2 resources`."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+    if number == 1:
+        return f"1 {noun}"
+    return f"{number:,} {noun}s"

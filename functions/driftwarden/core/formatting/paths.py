@@ -16,7 +16,9 @@ from driftwarden.core.redacted import PrintedPath, RedactedPath
 
 _QUOTED: Final = r'"(?:[^"\\]|\\.)*"'
 _SEGMENT: Final = re.compile(rf'(?:^|(?<=.)\.)({_QUOTED}|[^."\[\]]+)|\[(?:([0-9]{{1,9}})|({_QUOTED}|\*))\]')
+"""Matches one segment: `.Name`, `."a.b"`, `[0]`, `["a.b"]` or `[*]`."""
 _TOKEN: Final = re.compile(r"\\u[0-9a-f]{4}|\\U00(?:0[0-9a-f]|10)[0-9a-f]{4}|\\.|\*\*\*|.", re.DOTALL)
+"""Matches an escape sequence, the mask `***`, or one character."""
 _SPECIAL: Final = re.compile(r'\*\*\*|[*"\\]|[^ -~]')
 _NEEDS_QUOTES: Final = re.compile(r"[.\[\]\\ ]|^$")
 
@@ -44,9 +46,13 @@ def format_path(path: Path) -> str:
     for segment in path:
         if isinstance(segment, int):
             text += f"[{segment}]"
-        else:
-            name = escape_pattern(segment)
-            text += ("." if text else "") + (f'"{name}"' if _NEEDS_QUOTES.search(name) else name)
+            continue
+        name = escape_pattern(segment)
+        if _NEEDS_QUOTES.search(name):
+            name = f'"{name}"'
+        if text:
+            text += "."
+        text += name
     return text
 
 
@@ -66,15 +72,26 @@ def parse_path(text: str) -> Path:
     while position < len(text):
         if not (match := _SEGMENT.match(text, position)):
             raise ValueError("expected a property path; quote segments that contain dots or brackets")
-        position, name = match.end(), match[1] or match[3]
-        segments.append(parse_pattern(name[1:-1] if name[0] == '"' else name) if name else int(match[2]))
+        position = match.end()
+        segments.append(_parse_segment(match))
     return tuple(segments)
+
+
+def _parse_segment(match: re.Match[str]) -> str | int:
+    dotted_name, index, bracketed_name = match.groups()
+    if index:
+        return int(index)
+    name = dotted_name or bracketed_name
+    if name.startswith('"'):
+        name = name[1:-1]
+    return parse_pattern(name)
 
 
 def escape_pattern(text: str) -> str:
     """Return the notation of one segment or value, without quotes. `parse_pattern` reverses it."""
-    parts = text.parts if isinstance(text, Wildcard) else (str(text),)
-    return "*".join(_SPECIAL.sub(_escape_token, part) for part in parts)
+    if not isinstance(text, Wildcard):
+        return _SPECIAL.sub(_escape_token, str(text))
+    return "*".join(_SPECIAL.sub(_escape_token, part) for part in text.parts)
 
 
 def parse_pattern(text: str) -> str:
@@ -83,10 +100,8 @@ def parse_pattern(text: str) -> str:
     for token in _TOKEN.findall(text):
         if token == "*":  # noqa: S105 - a lexical token
             parts.append("")
-        elif token.startswith("\\"):
-            parts[-1] += chr(int(token[2:], 16)) if token[2:] else token[-1]
         else:
-            parts[-1] += token
+            parts[-1] += _unescape_token(token)
     if len(parts) == 1:
         return parts[0]
     wildcard = Wildcard("*".join(parts))
@@ -96,12 +111,22 @@ def parse_pattern(text: str) -> str:
 
 def matches_segment(pattern: str | int, segment: str | int) -> bool:
     """Return whether a segment equals a parsed one, or matches its wildcards."""
-    return pattern.matches(str(segment)) if isinstance(pattern, Wildcard) else pattern == segment
+    if isinstance(pattern, Wildcard):
+        return pattern.matches(str(segment))
+    return pattern == segment
 
 
 def matches_path(pattern: Path, path: Path) -> bool:
     """Return whether `path` or one of its ancestors matches a parsed path."""
     return len(path) >= len(pattern) and all(map(matches_segment, pattern, path))
+
+
+def _unescape_token(token: str) -> str:
+    if not token.startswith("\\"):
+        return token
+    if hex_digits := token[2:]:
+        return chr(int(hex_digits, 16))
+    return token[-1]
 
 
 def _escape_token(match: re.Match[str]) -> str:
@@ -110,4 +135,6 @@ def _escape_token(match: re.Match[str]) -> str:
         return f"\\{text}"
     if text.isprintable() and escape_controls(text) == text:
         return text
-    return f"\\u{ord(text):04x}" if text <= "\uffff" else f"\\U{ord(text):08x}"
+    if text <= "\uffff":
+        return f"\\u{ord(text):04x}"
+    return f"\\U{ord(text):08x}"

@@ -26,7 +26,8 @@ def dumps(value: Any, *, indent: bool = False) -> bytes:
 
     Values that JSON cannot represent are replaced by a descriptive string instead of raising an error.
     """
-    raw: bytes = orjson.dumps(to_json_value(value), option=orjson.OPT_INDENT_2 if indent else 0)
+    option = orjson.OPT_INDENT_2 if indent else 0
+    raw: bytes = orjson.dumps(to_json_value(value), option=option)
     return escape_json(raw.decode()).encode()
 
 
@@ -35,17 +36,21 @@ def stream_json_array(values: Iterable[Any]) -> Iterator[bytes]:
 
     Interrupted output is invalid JSON, so it cannot be mistaken for a complete result.
     """
-    separator = b"["
+    is_empty = True
     for value in values:
+        separator = b"[" if is_empty else b","
         yield separator + b"\n  " + dumps(value, indent=True).replace(b"\n", b"\n  ")
-        separator = b","
-    yield b"[]\n" if separator == b"[" else b"\n]\n"
+        is_empty = False
+    if is_empty:
+        yield b"[]\n"
+    else:
+        yield b"\n]\n"
 
 
 def to_json_value(value: Any, depth: int = 0) -> Any:
     """Convert a value to JSON types. Secrets become `***` and unknown objects become `<TypeName>`."""
     if isinstance(value, str):
-        return value if type(value) is str and value.isascii() else _convert_string(value)
+        return _convert_string(value)
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, (Mapping, list, tuple, set, frozenset)):
@@ -54,7 +59,9 @@ def to_json_value(value: Any, depth: int = 0) -> Any:
         return _convert_number(value)
     if isinstance(value, (bytes, bytearray)):
         return b64encode(value).decode()
-    return value.isoformat() if isinstance(value, date) else f"<{type(value).__name__}>"
+    if isinstance(value, date):
+        return value.isoformat()
+    return f"<{type(value).__name__}>"
 
 
 def _convert_container(value: Any, depth: int) -> Any:
@@ -63,7 +70,9 @@ def _convert_container(value: Any, depth: int) -> Any:
     if isinstance(value, Mapping):
         return {_convert_key(key): to_json_value(item, depth) for key, item in value.items()}
     items = [to_json_value(item, depth) for item in value]
-    return sorted(items, key=orjson.dumps) if isinstance(value, (set, frozenset)) else items
+    if not isinstance(value, (set, frozenset)):
+        return items
+    return sorted(items, key=orjson.dumps)
 
 
 def _convert_number(value: int | float | Decimal) -> str | int | float:
@@ -72,18 +81,24 @@ def _convert_number(value: int | float | Decimal) -> str | int | float:
             return int(value)
         return f"<integer of {value.bit_length()} bits>"
     number = float(value)
-    return number if isfinite(number) else str(value)
+    if isfinite(number):
+        return number
+    return str(value)
 
 
 def _convert_string(value: str) -> str:
+    if type(value) is str and value.isascii():
+        return value
     if isinstance(value, SecretText):
         return _MASK
     text = str(value)
     # JSON escapes can produce lone surrogates, which UTF-8 cannot encode.
-    return text if text.isascii() else text.encode("utf-8", "replace").decode()
+    return text.encode("utf-8", "replace").decode()
 
 
 def _convert_key(key: Any) -> str:
     if isinstance(key, str):
-        return key if type(key) is str and key.isascii() else _convert_string(key)
-    return str(key) if isinstance(key, int) else f"<{type(key).__name__}>"
+        return _convert_string(key)
+    if isinstance(key, int):
+        return str(key)
+    return f"<{type(key).__name__}>"

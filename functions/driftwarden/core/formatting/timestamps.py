@@ -35,19 +35,28 @@ def shift_timestamp(text: str, offset: timedelta = timedelta(seconds=1)) -> str:
 
 def subtract_windows(window: Window, others: Iterable[Window]) -> list[Window]:
     """Return the parts of a window that are in none of the others, oldest first."""
-    (start, end), parts = window, []
-    for other in (*sorted(others), (end, end)):
-        if start < min(other[0], end):
-            parts.append((start, min(other[0], end)))
-        start = max(start, other[1])
+    start, end = window
+    parts = []
+    for other_start, other_end in sorted(others):
+        part_end = min(other_start, end)
+        if start < part_end:
+            parts.append((start, part_end))
+        start = max(start, other_end)
+    if start < end:
+        parts.append((start, end))
     return parts
 
 
 def format_age(since: str, now: str) -> str:
     """Format the time between two timestamps in its largest unit, such as `45m`, `3h` or `12d`."""
     minutes = max(parse_timestamp(now) - parse_timestamp(since), timedelta(0)) // timedelta(minutes=1)
-    hours, days = minutes // 60, minutes // (24 * 60)
-    return f"{days}d" if days else f"{hours}h" if hours else f"{minutes}m"
+    hours = minutes // 60
+    days = minutes // (24 * 60)
+    if days:
+        return f"{days}d"
+    if hours:
+        return f"{hours}h"
+    return f"{minutes}m"
 
 
 def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
@@ -58,4 +67,5 @@ def has_elapsed(since: str, now: str, interval: timedelta) -> bool:
         now: Current time in the same format.
         interval: Minimum duration, inclusive.
     """
-    return not timedelta(0) <= parse_timestamp(now) - parse_timestamp(since) < interval
+    elapsed = parse_timestamp(now) - parse_timestamp(since)
+    return elapsed >= interval or elapsed < timedelta(0)

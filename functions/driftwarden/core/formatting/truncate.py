@@ -28,9 +28,13 @@ def shorten(text: str, limit: int) -> str:
 
 def shorten_middle(text: str, limit: int) -> str:
     """Escape control characters and cut to `limit` characters. The end stays, because names differ there."""
-    escaped = escape_controls(text if len(text) <= 2 * limit else text[:limit] + text[-limit:])
+    if len(text) > 2 * limit:
+        text = text[:limit] + text[-limit:]
+    escaped = escape_controls(text)
     head = limit // 3
-    return escaped if len(escaped) <= limit else f"{escaped[:head]}...{escaped[head + 3 - limit :]}"
+    if len(escaped) <= limit:
+        return escaped
+    return f"{escaped[:head]}...{escaped[head + 3 - limit :]}"
 
 
 def format_json(value: Any) -> str:
@@ -51,9 +55,10 @@ def format_excerpt(value: Any) -> str:
 
 def format_excerpt_pair(before: Any, after: Any) -> tuple[str, str]:
     """Format two values as truncated JSON, starting shortly before their first difference."""
-    texts = _dump_unescaped(before), _dump_unescaped(after)
-    start = find_excerpt_start(*texts)
-    return _truncate(texts[0], start), _truncate(texts[1], start)
+    old = _dump_unescaped(before)
+    new = _dump_unescaped(after)
+    start = find_excerpt_start(old, new)
+    return _truncate(old, start), _truncate(new, start)
 
 
 def find_excerpt_start(first: str, second: str) -> int:
@@ -73,6 +78,8 @@ def _truncate(raw: str, start: int) -> str:
     piece = escape_json(raw[start : start + MAX_EXCERPT_LENGTH])[:MAX_EXCERPT_LENGTH]
     if len(raw) <= MAX_EXCERPT_LENGTH and piece == raw:
         return raw
-    prefix = "..." if start else ""
-    suffix = "..." if start + MAX_EXCERPT_LENGTH < len(raw) else ""
-    return f"{prefix}{piece}{suffix} ({len(raw):,} characters)"
+    if start:
+        piece = f"...{piece}"
+    if start + MAX_EXCERPT_LENGTH < len(raw):
+        piece += "..."
+    return f"{piece} ({len(raw):,} characters)"

@@ -35,9 +35,14 @@ class Exclusion(ExtensibleModel):
     @property
     def scope(self) -> str:
         """The patterns and the last day in words, such as `Shop-* in eu-west-1 until 2026-03-31`."""
-        region = "" if self.region == "*" else f" in {self.region}"
-        account = "" if self.account == "*" else f" of account {self.account}"
-        return self.stack + region + account + (self.expires and f" until {self.expires}")
+        text = self.stack
+        if self.region != "*":
+            text += f" in {self.region}"
+        if self.account != "*":
+            text += f" of account {self.account}"
+        if self.expires:
+            text += f" until {self.expires}"
+        return text
 
     def matches(self, stack: StackId) -> bool:
         """Return whether the patterns match the stack, or one in which it is nested."""

@@ -38,11 +38,11 @@ class FileRule:
 
     def matches_resource(self, record: ResourceState) -> bool:
         """Return whether the type and `logical_id` match. With a slash, the latter is a construct path."""
-        return fnmatchcase(record.resource_type, self.resource_type) and (
-            contains_construct(self.logical_id, record.construct_path)
-            if "/" in self.logical_id
-            else fnmatchcase(record.logical_id, self.logical_id)
-        )
+        if not fnmatchcase(record.resource_type, self.resource_type):
+            return False
+        if "/" in self.logical_id:
+            return contains_construct(self.logical_id, record.construct_path)
+        return fnmatchcase(record.logical_id, self.logical_id)
 
     def matches_live(self, live: Any) -> bool:
         """Return whether a live value meets all conditions. A `*` in a field's path means every element."""
@@ -54,7 +54,9 @@ class FileRule:
 
     def format_advice(self, action: str) -> str:
         """Return an instruction such as "remove it", addressed to the rule's owner if it has one."""
-        return f"ask {self.owner} to {action}" if self.owner else action
+        if not self.owner:
+            return action
+        return f"ask {self.owner} to {action}"
 
     def has_expired(self, today: date) -> bool:
         return self.expires is not None and today > self.expires
@@ -78,11 +80,13 @@ class IgnoreRule(FileRule):
     @property
     def suppression(self) -> Suppression:
         """What a report says about a finding that this rule matches."""
-        owner = f", owner {self.owner}" if self.owner else ""
+        details = f"line {self.line}"
+        if self.owner:
+            details += f", owner {self.owner}"
         return Suppression(
             kind=SuppressionKind.RULE,
             reason=self.reason,
-            by=f"ignore rule {self.number} (line {self.line}{owner})",
+            by=f"ignore rule {self.number} ({details})",
             expires=str(self.expires or ""),
         )
 

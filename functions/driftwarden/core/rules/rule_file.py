@@ -138,9 +138,10 @@ def _iter_conditions(fields: dict[str, Any], parent: Path) -> Iterator[tuple[Pat
     """Yield each field's path and pattern. TOML turns an unquoted dotted key into nested tables."""
     for name, pattern in fields.items():
         path = (*parent, *_parse_path(name))
-        yield from (
-            _iter_conditions(pattern, path) if isinstance(pattern, dict) and pattern else [(path, pattern)]
-        )
+        if isinstance(pattern, dict) and pattern:
+            yield from _iter_conditions(pattern, path)
+        else:
+            yield path, pattern
 
 
 class _RuleTable(BaseModel):
@@ -164,10 +165,18 @@ class _RuleTable(BaseModel):
 
     def to_arguments(self) -> dict[str, Any]:
         """Return the fields of the rule that this table describes."""
-        conditions = tuple(_iter_conditions(self.fields, ()))
-        if self.absent or self.value is not None:
-            conditions = (((), ABSENT if self.absent else self.value),)
-        return {name: item for name, item in self if name not in _CONDITION_KEYS} | {"conditions": conditions}
+        arguments = {name: item for name, item in self if name not in _CONDITION_KEYS}
+        arguments["conditions"] = tuple(self._iter_own_conditions())
+        return arguments
+
+    def _iter_own_conditions(self) -> Iterator[tuple[Path, Any]]:
+        whole_value: Path = ()
+        if self.absent:
+            yield whole_value, ABSENT
+        elif self.value is not None:
+            yield whole_value, self.value
+        else:
+            yield from _iter_conditions(self.fields, whole_value)
 
 
 class _IgnoreTable(_RuleTable):
@@ -261,20 +270,20 @@ def parse_rules(text: str, source: str = "the rule file") -> tuple[FileRule, ...
 
 
 def _parse_interval(text: str) -> timedelta:
-    return timedelta() if text == _EVERY_SCAN else timedelta(**{_TIME_UNITS[text[-1]]: int(text[:-1])})
+    if text == _EVERY_SCAN:
+        return timedelta()
+    return timedelta(**{_TIME_UNITS[text[-1]]: int(text[:-1])})
 
 
 def _build_rules(file: _RuleFile, text: str, source: str) -> tuple[FileRule, ...]:
+    rules: list[FileRule] = []
     kinds = (("ignore", IgnoreRule, file.ignore), ("severity", SeverityRule, file.severity))
-    return tuple(
-        rule_class(
-            number=index + 1, line=find_line(text, (kind, index)), source=source, **table.to_arguments()
-        )
-        for kind, rule_class, tables in kinds
-        for index, table in enumerate(tables)
-    ) + tuple(
-        TrustedAccount(
-            number=number, line=find_line(text, ("trusted_accounts",)), source=source, account=account
-        )
-        for number, account in enumerate(file.trusted_accounts, 1)
-    )
+    for kind, rule_class, tables in kinds:
+        for index, table in enumerate(tables):
+            line = find_line(text, (kind, index))
+            rules.append(rule_class(number=index + 1, line=line, source=source, **table.to_arguments()))
+
+    for number, account in enumerate(file.trusted_accounts, start=1):
+        line = find_line(text, ("trusted_accounts",))
+        rules.append(TrustedAccount(number=number, line=line, source=source, account=account))
+    return tuple(rules)

@@ -26,9 +26,9 @@ def matches_value(pattern: Any, value: Any) -> bool:
     if isinstance(value, list):
         is_same_shape = isinstance(pattern, list) and len(pattern) == len(value)
         return is_same_shape and all(map(matches_value, pattern, value))
-    return not isinstance(pattern, Mapping | list) and matches_segment(
-        parse_pattern(_to_text(pattern)), _to_text(value)
-    )
+    if isinstance(pattern, Mapping | list):
+        return False
+    return matches_segment(parse_pattern(_to_text(pattern)), _to_text(value))
 
 
 def iter_matches(value: Any, pattern: Path, path: Path = ()) -> Iterator[tuple[Path, Any]]:
@@ -58,12 +58,16 @@ def iter_matches(value: Any, pattern: Path, path: Path = ()) -> Iterator[tuple[P
 
 def iter_scalars(pattern: Any) -> Iterator[str]:
     """Yield the parsed text of each scalar in a pattern. An empty table or list counts as one."""
-    if isinstance(pattern, Mapping | list) and pattern:
-        for item in pattern.values() if isinstance(pattern, Mapping) else pattern:
+    if isinstance(pattern, Mapping) and pattern:
+        yield from iter_scalars(list(pattern.values()))
+    elif isinstance(pattern, list) and pattern:
+        for item in pattern:
             yield from iter_scalars(item)
     else:
         yield parse_pattern(_to_text(pattern))
 
 
 def _to_text(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value, default=repr)
+    if isinstance(value, str):
+        return value
+    return json.dumps(value, default=repr)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
 from driftwarden.core.exit_codes import is_checked
@@ -33,8 +33,15 @@ from driftwarden.reports.sentence import remove_details, summarize_finding
 _EXPECTED_LABELS: Final = {
     Source.TEMPLATE: "Template",
     Source.SNAPSHOT: "Snapshot",
-    Source.ACCEPTANCE: "Accepted",
 }
+
+
+class _Group(NamedTuple):
+    """A list that the reader can fold, and whether it is open at first."""
+
+    title: str
+    entries: list[str]
+    open: bool = False
 
 
 def render(
@@ -51,14 +58,18 @@ def render(
 
     findings = [finding for scan in scans for finding in sort_findings(scan.findings)]
     counts = Counter(finding.severity.level for finding in findings)
-    first = scans[0] if scans else None
+    account = ""
+    finished = ""
+    if scans:
+        account = scans[0].account
+        finished = scans[0].finished_at
     return render_page(
         "report.html.j2",
         index_url=index_url,
         other_findings=other_findings,
         names=_format_title(scans),
-        account=first.account if first else "",
-        finished=first.finished_at if first else "",
+        account=account,
+        finished=finished,
         counts=[(level.value, counts[level]) for level in SeverityLevel],
         uncompared=sum(len(scan.uncompared) for scan in scans),
         total=len(findings),
@@ -81,7 +92,7 @@ def _build_stack_context(scan: ScanReport) -> dict[str, Any]:
         "summary": summary,
         "css_class": css_class,
         "rows": [_build_row_context(scan, finding) for finding in shown],
-        "groups": list(_build_groups(scan, summaries)),
+        "groups": _build_groups(scan, summaries),
     }
 
 
@@ -90,8 +101,10 @@ def _summarize(scan: ScanReport) -> tuple[str, str]:
     checked = len(_list_in_sync(scan))
     suppressed = sum(bool(finding.suppression) for finding in scan.findings)
     if scan.findings:
-        note = f" Suppressed: {suppressed:,}." if suppressed else ""
-        return f"Findings: {len(scan.findings) - suppressed:,}.{note} Resources in sync: {checked:,}.", ""
+        text = f"Findings: {len(scan.findings) - suppressed:,}."
+        if suppressed:
+            text += f" Suppressed: {suppressed:,}."
+        return f"{text} Resources in sync: {checked:,}.", ""
     if scan.summary.checked + scan.summary.skipped < scan.summary.resources:
         return f"No drift was found, but not everything was compared ({checked:,} were).", "medium"
     if not checked:
@@ -102,16 +115,24 @@ def _summarize(scan: ScanReport) -> tuple[str, str]:
 def _build_row_context(scan: ScanReport, finding: Finding) -> dict[str, Any]:
     identifiers = defaultdict(str, scan.get_identifiers(finding))
     steps = list(StackCommands.from_scan_report(scan).iter_remediation_steps([finding]))
-    shown = next((number for number, step in enumerate(steps, 1) if step.command), len(steps))
+    shown = 0
+    for step in steps:  # The page folds the steps after the first command.
+        shown += 1
+        if step.command:
+            break
+
+    console_url = identifiers["consoleUrl"]
+    if not is_console_url(console_url):
+        console_url = ""
     return {
         "finding": finding,
         "summary": remove_details(summarize_finding(finding)),
         "key": scan.get_key(finding),
-        "age": _format_age(finding.status) if finding.status else "",
+        "age": _format_age(finding.status),
         "actor": format_actor(finding),
         "physical_id": identifiers["physicalId"],
         "construct_path": identifiers["constructPath"],
-        "console_url": identifiers["consoleUrl"] if is_console_url(identifiers["consoleUrl"]) else "",
+        "console_url": console_url,
         "next_steps": steps[:shown],
         "other_steps": steps[shown:],
         "path": format_path(finding.path),
@@ -140,11 +161,15 @@ def _build_diff(finding: Finding) -> list[dict[str, Any]]:
     return sides
 
 
-def _format_age(status: FindingStatus) -> str:
+def _format_age(status: FindingStatus | None) -> str:
+    if status is None:
+        return ""
     if status.state == "new":
         return status.state
-    times = f", seen {status.count:,} times" if status.count > 1 else ""
-    return f"{status.state} since {status.since}, first seen {status.first_seen}{times}"
+    text = f"{status.state} since {status.since}, first seen {status.first_seen}"
+    if status.count > 1:
+        text += f", seen {status.count:,} times"
+    return text
 
 
 def _list_in_sync(scan: ScanReport) -> list[ResourceResult]:
@@ -152,7 +177,7 @@ def _list_in_sync(scan: ScanReport) -> list[ResourceResult]:
     return [r for r in scan.resources if is_checked(r) and r.logical_id not in differing]
 
 
-def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, Any]]:
+def _build_groups(scan: ScanReport, summaries: list[str]) -> list[_Group]:
     def list_resources(outcome: Outcome) -> list[str]:
         return [format_resource(resource) for resource in scan.resources if resource.outcome is outcome]
 
@@ -162,28 +187,25 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> Iterator[dict[str, 
             for resource, gap in sort_gaps(scan.resources, lambda item: item.list_gaps(cause))
         ]
 
-    uncompared = [
-        f"{format_resource(resource)}: {resource.cause}"
-        + (f"; potential severity: {resource.potential_severity}" if resource.potential_severity else "")
-        for resource in scan.uncompared
-    ]
+    uncompared = []
+    for resource in scan.uncompared:
+        text = f"{format_resource(resource)}: {resource.cause}"
+        if resource.potential_severity:
+            text += f"; potential severity: {resource.potential_severity}"
+        uncompared.append(text)
+
     suppressed = sort_findings(scan.findings, suppressed=True)
     is_severe = any(finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding in suppressed)
-    groups: tuple[tuple[str, list[str], bool], ...] = (
-        ("Listed only in the JSON report", summaries, True),
-        ("Not fully compared", uncompared, True),
-        ("Declared values that were not compared", list_gaps(GapCause.UNRETURNED), False),
-        ("Warnings", list_warnings(scan.warnings, scan.resources), True),
-        (
-            "Suppressed findings",
-            [f"{format_suppressed(f)} {format_difference(f)}" for f in suppressed],
-            is_severe,
-        ),
-        ("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED), False),
-        ("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED), False),
-        ("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED), False),
-        ("In sync", list(map(format_resource, _list_in_sync(scan))), False),
-    )
-    for title, entries, is_open in groups:
-        if entries:
-            yield {"title": title, "entries": entries, "open": is_open}
+    suppressed_lines = [f"{format_suppressed(item)} {format_difference(item)}" for item in suppressed]
+    groups = [
+        _Group("Listed only in the JSON report", summaries, open=True),
+        _Group("Not fully compared", uncompared, open=True),
+        _Group("Declared values that were not compared", list_gaps(GapCause.UNRETURNED)),
+        _Group("Warnings", list_warnings(scan.warnings, scan.resources), open=True),
+        _Group("Suppressed findings", suppressed_lines, open=is_severe),
+        _Group("NoEcho values, which cannot be compared", list_gaps(GapCause.MASKED)),
+        _Group("Drift unknown: unsupported resource type", list_resources(Outcome.NOT_SUPPORTED)),
+        _Group("Skipped: custom resources and nested stacks", list_resources(Outcome.SKIPPED)),
+        _Group("In sync", list(map(format_resource, _list_in_sync(scan)))),
+    ]
+    return [group for group in groups if group.entries]
