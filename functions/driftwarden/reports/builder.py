@@ -36,20 +36,19 @@ def build_scan_report(
         "snapshotReset": report.snapshot_reset,
         "snapshotId": report.snapshot_id,
     }
-    return ScanReport.model_validate(
-        {
-            **_build_header(scan, report.ref, finished),
-            "exitStatus": compute_exit_code([report]),
-            "summary": summarize(report.resources),
-            "policy": report.policy,
-            "findings": report.findings,
-            "resources": [replace(item, cause=get_not_compared_cause(item)) for item in report.resources],
-            **{name: value for name, value in optional.items() if value},
-        }
-    ).add_notices(
-        Notice(kind="corruptObject", message=to_json_value(redactor.sanitize_text(message)))
-        for message in report.corrupt_objects
-    )
+    content = {
+        **_build_header(scan, report.ref, finished),
+        "exitStatus": compute_exit_code([report]),
+        "summary": summarize(report.resources),
+        "policy": report.policy,
+        "findings": report.findings,
+        "resources": [replace(item, cause=get_not_compared_cause(item)) for item in report.resources],
+    }
+    content |= {name: value for name, value in optional.items() if value}
+
+    messages = [to_json_value(redactor.sanitize_text(text)) for text in report.corrupt_objects]
+    notices = [Notice(kind="corruptObject", message=message) for message in messages]
+    return ScanReport.model_validate(content).add_notices(notices)
 
 
 def build_failure_report(
@@ -95,19 +94,18 @@ def summarize(resources: Sequence[ResourceResult]) -> ScanSummary:
 
 
 def _build_header(scan: ScanMetadata, ref: StackRef, finished: datetime) -> dict[str, Any]:
-    return {
+    header = {
         "scanId": scan.scan_id,
         "tool": {"name": "driftwarden", "version": __version__},
-        **({"scanner": scan.scanner} if scan.scanner else {}),
         "account": scan.account,
         "stack": to_json_value(ref.name),
         "region": to_json_value(ref.region),
         "source": ref.source,
         "startedAt": format_timestamp(scan.started),
         "finishedAt": format_timestamp(finished),
-        **(
-            {"scannedResources": [to_json_value(name) for name in scan.scanned_resources]}
-            if scan.scanned_resources
-            else {}
-        ),
     }
+    if scan.scanner:
+        header["scanner"] = scan.scanner
+    if scan.scanned_resources:
+        header["scannedResources"] = to_json_value(scan.scanned_resources)
+    return header

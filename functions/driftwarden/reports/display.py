@@ -89,12 +89,16 @@ def get_identifiers(resource: ResourceResult) -> dict[str, str]:
 
 def format_location(finding: Finding) -> str:
     """Format `Orders:Tags.team`, which is also the finding's `--only` value."""
-    return f"{finding.logical_id}:{format_path(finding.path)}" if finding.path else finding.logical_id
+    if finding.path:
+        return f"{finding.logical_id}:{format_path(finding.path)}"
+    return finding.logical_id
 
 
 def format_id(finding_id: str) -> str:
     """Format `, id ID` to append to a line, or "" for a finding without an id."""
-    return f", id {finding_id}" if finding_id else ""
+    if not finding_id:
+        return ""
+    return f", id {finding_id}"
 
 
 def format_title(finding: Finding) -> str:
@@ -118,9 +122,12 @@ def format_difference(finding: Finding) -> str:
 
 def format_description(stack: StackRef, finding: Finding) -> str:
     """Describe a finding in two sentences, for tools that show it without its stack."""
-    difference, reason = format_difference(finding), finding.severity.reason
+    difference = format_difference(finding)
+    reason = finding.severity.reason
     text = f"{format_title(finding)} in stack {stack.name} ({stack.region})"
-    return f"{text}{f': {difference}' if difference else ''}. {reason[:1].upper()}{reason[1:]}."
+    if difference:
+        text += f": {difference}"
+    return f"{text}. {reason[:1].upper()}{reason[1:]}."
 
 
 def format_levels(levels: Iterable[SeverityLevel]) -> str:
@@ -136,7 +143,9 @@ def format_rule_ids(finding: Finding) -> str:
 
 def format_actor(finding: Finding) -> str:
     """Format the CloudTrail attribution on one line, or return "" if there is none."""
-    return escape_controls(finding.status.who.description) if finding.status and finding.status.who else ""
+    if finding.status and finding.status.who:
+        return escape_controls(finding.status.who.description)
+    return ""
 
 
 def format_suppression(suppression: Suppression) -> str:
@@ -149,20 +158,26 @@ def format_suppression(suppression: Suppression) -> str:
     text = "".join(f" {word} {value}" for word, value in parts.items() if value)
     if suppression.author:
         text += f" as a value of role {suppression.author}"
-    reason = f" ({suppression.reason})" if suppression.reason else ""
-    return escape_controls(f"{_SUPPRESSION_VERBS[suppression.kind]}{text}{reason}")
+    if suppression.reason:
+        text += f" ({suppression.reason})"
+    return escape_controls(f"{_SUPPRESSION_VERBS[suppression.kind]}{text}")
 
 
 def format_suppressed(finding: Finding) -> str:
     """Format a suppressed finding on one line, with its severity and what suppresses it."""
-    cause = format_suppression(finding.suppression) if finding.suppression else ""
+    cause = ""
+    if finding.suppression:
+        cause = format_suppression(finding.suppression)
     path = escape_controls(format_path(finding.path))
     return f"{format_resource(finding)} {path}: {cause} [{finding.severity.level}]"
 
 
 def format_resource(item: Finding | ResourceResult) -> str:
     """Format `Orders (AWS::SQS::Queue)`."""
-    return escape_controls(item.logical_id + (f" ({item.resource_type})" if item.resource_type else ""))
+    text = item.logical_id
+    if item.resource_type:
+        text += f" ({item.resource_type})"
+    return escape_controls(text)
 
 
 def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
@@ -170,7 +185,9 @@ def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
     gaps = [gap for gap in resource.gaps if gap.acknowledged_by or not gap.fixable]
     has_unknown_id = resource.cause is NotComparedCause.UNRESOLVED_TOKEN and not gaps
     level = resource.potential_severity or SeverityLevel.HIGH
-    return [Gap(path=(), reason=resource.reason, potential_severity=level)] if has_unknown_id else gaps
+    if not has_unknown_id:
+        return gaps
+    return [Gap(path=(), reason=resource.reason, potential_severity=level)]
 
 
 def sort_gaps(
@@ -194,9 +211,10 @@ def sort_uncompared(resources: Iterable[ResourceResult]) -> list[ResourceResult]
 def format_gap(resource: ResourceResult, gap: Gap) -> str:
     """Format `Db (AWS::RDS::DBInstance) MasterUserPassword: reason`."""
     reason = "a NoEcho value" if gap.cause is GapCause.MASKED else gap.reason
-    note = f" (acknowledged by {gap.acknowledged_by})" if gap.acknowledged_by else ""
+    if gap.acknowledged_by:
+        reason += f" (acknowledged by {gap.acknowledged_by})"
     location = f"{format_resource(resource)} {escape_controls(format_path(gap.path))}".rstrip()
-    return f"{location}: {escape_controls(reason + note)}"
+    return f"{location}: {escape_controls(reason)}"
 
 
 def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
@@ -205,7 +223,9 @@ def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
         f"{resource.logical_id}:{format_path(gap.path)}".removesuffix(":")
         for resource, gap in sort_gaps(resources)
     ]
-    return escape_controls(f"not compared: {join_names(names, _MAX_NAMED_GAPS)}") if names else ""
+    if not names:
+        return ""
+    return escape_controls(f"not compared: {join_names(names, _MAX_NAMED_GAPS)}")
 
 
 def list_unsupported(resources: Iterable[ResourceResult]) -> list[str]:

@@ -85,7 +85,6 @@ class Notice(ExtensibleModel):
     kind: Literal[
         "corruptObject",
         "coverageLost",
-        "eventMissed",
         "outdatedObject",
         "rulesChanged",
         "findingHidden",
@@ -162,7 +161,9 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     def get_identifiers(self, finding: Finding) -> dict[str, str]:
         """Return the known `physicalId`, `consoleUrl` and `constructPath` of a finding's resource."""
         resource = self._resources_by_id.get(finding.logical_id)
-        return get_identifiers(resource) if resource else {}
+        if not resource:
+            return {}
+        return get_identifiers(resource)
 
     def get_key(self, finding: Finding) -> str:
         """Return the key of one of this stack's findings."""
@@ -186,13 +187,18 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     def add_notices(self, notices: Iterable[Notice]) -> "ScanReport":
         """Return the report with the notices appended, without duplicates."""
         combined = list(dict.fromkeys((*self.notices, *notices)))
-        return self.model_copy(update={"notices": combined}) if combined else self
+        if not combined:
+            return self
+        return self.model_copy(update={"notices": combined})
 
     @property
     def side_effects(self) -> dict[str, str]:
         """When to check the listed side effects of a deployment again, by logical id."""
-        suppressions = ((f.logical_id, f.suppression) for f in self.findings)
-        return {name: item.recheck_at for name, item in suppressions if item and item.recheck_at}
+        times = {}
+        for finding in self.findings:
+            if finding.suppression and finding.suppression.recheck_at:
+                times[finding.logical_id] = finding.suppression.recheck_at
+        return times
 
     def covers(self, logical_id: str) -> bool:
         """Return whether a resource is in the scope of the scan."""

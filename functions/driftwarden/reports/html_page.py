@@ -22,7 +22,8 @@ _TEMPLATES: Final = Path(__file__).with_name("templates")
 
 def render_page(template: str, **values: Any) -> bytes:
     """Render a file from `templates/` as UTF-8, escaping HTML and control characters in `values`."""
-    style, script = _read_asset("style.css"), _read_asset("page.js")
+    style = _read_asset("style.css")
+    script = _read_asset("page.js")
     page = _get_environment().get_template(template)
     return page.render(
         policy=(
@@ -43,12 +44,18 @@ def _get_environment() -> Environment:
     environment = Environment(
         loader=FileSystemLoader(_TEMPLATES),
         autoescape=True,
-        finalize=lambda value: value if isinstance(value, Markup) else escape_controls(str(value)),
+        finalize=_escape_value,
         undefined=StrictUndefined,
         trim_blocks=True,
     )
     environment.filters["keep_words_whole"] = _keep_words_whole
     return environment
+
+
+def _escape_value(value: Any) -> str:
+    if isinstance(value, Markup):
+        return value
+    return escape_controls(str(value))
 
 
 def _keep_words_whole(command: str) -> Markup:

@@ -44,7 +44,9 @@ class NextStep:
     command: str = ""
 
     def __str__(self) -> str:
-        return escape_controls(f"{self.text}: {self.command}" if self.command else f"{self.text}.")
+        if self.command:
+            return escape_controls(f"{self.text}: {self.command}")
+        return escape_controls(f"{self.text}.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +70,8 @@ class StackCommands:
     @classmethod
     def from_scan_report(cls, document: ScanReport) -> StackCommands:
         """Create commands with the state bucket and deployment options of a stored scan."""
-        ref, scanner = document.stack_id.ref, document.scanner
+        ref = document.stack_id.ref
+        scanner = document.scanner
         options = list_state_options(ref, document.state, document.account)
         commands = cls(ref, options).with_origin(document.state)
         if scanner is None:
@@ -91,7 +94,9 @@ class StackCommands:
     @property
     def tool(self) -> ManagingTool | None:
         """The tool that writes the stack's template, if any. Then no step offers a revert or `keep`."""
-        return _DRIFTWARDEN if self.is_own else find_managing_tool(self.ref)
+        if self.is_own:
+            return _DRIFTWARDEN
+        return find_managing_tool(self.ref)
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
         """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
@@ -124,10 +129,9 @@ class StackCommands:
             return
         tool = self.tool
         changes = [item for item in findings if item.path or (item.revertible and not tool)]
-        yield from _iter_deletion_steps(
-            self.ref, [item.resource_type for item in findings if item not in changes], tool
-        )
-        if tool and changes and len(changes) == len(findings):  # The steps for a deletion have the note.
+        deleted_types = [item.resource_type for item in findings if item not in changes]
+        yield from _iter_deletion_steps(self.ref, deleted_types, tool)
+        if tool and changes and not deleted_types:  # The steps for a deletion have the note.
             yield NextStep(tool.note)
         for finding in changes[:MAX_ADVISED_FINDINGS]:
             if finding.severity.is_leaked_key:
@@ -137,7 +141,10 @@ class StackCommands:
                 yield NextStep(f"To accept {name}", self._format_keep("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
-        if self.gate and not tool and (first := next((item for item in changes if item.revertible), None)):
+
+        revertible = [item for item in changes if item.revertible]
+        if revertible and self.gate and not tool:
+            first = revertible[0]
             name = shorten(format_location(first), _MAX_LOCATION_LENGTH)
             yield NextStep(
                 f"To request the revert of {name} without the CLI, start the `revert` state machine with",
@@ -199,12 +206,14 @@ class StackCommands:
 
     def format_drift(self, *arguments: str) -> str:
         """Return a `drift` command that compares as the scanner does."""
-        strict = ("--strict",) if self.ref.source is SourceKind.CDKD else ()
-        undeclared = ("--undeclared", "ignore") if self.ignores_undeclared else ()
-        stack = ("--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options)
-        return format_cli_command(
-            self.deployment, "drift", self.ref.name, *strict, *arguments, *undeclared, *stack
-        )
+        words = ["drift", self.ref.name]
+        if self.ref.source is SourceKind.CDKD:
+            words.append("--strict")
+        words += arguments
+        if self.ignores_undeclared:
+            words += ["--undeclared", "ignore"]
+        words += ["--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options]
+        return format_cli_command(self.deployment, *words)
 
 
 def format_revert_request(gate: str, finding_id: str) -> str:
@@ -223,10 +232,12 @@ def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) 
     if origin is None or not origin.bucket:
         return ()
     prefix = origin.key.rpartition(f"/{ref.name}/")[0]
-    return (
-        *(() if origin.bucket == f"cdkd-state-{account}" else ("--state-bucket", origin.bucket)),
-        *(() if prefix == "cdkd" else ("--state-prefix", prefix)),
-    )
+    options = []
+    if origin.bucket != f"cdkd-state-{account}":
+        options += ["--state-bucket", origin.bucket]
+    if prefix != "cdkd":
+        options += ["--state-prefix", prefix]
+    return tuple(options)
 
 
 def _iter_recovery_steps(resource_types: Sequence[str]) -> Iterator[NextStep]:
@@ -241,19 +252,26 @@ def _iter_deletion_steps(
     stack: StackRef, resource_types: Sequence[str], tool: ManagingTool | None
 ) -> Iterator[NextStep]:
     """Yield each service's own way to recover the resource or its data, then how to recreate it."""
+    if not resource_types:
+        return
     yield from _iter_recovery_steps(resource_types)
-    if resource_types and tool:
+    if tool:
         yield NextStep(tool.note)
         return
-    if resource_types:
-        advice = SOURCE_ADVICE[stack.source]
-        recreate = advice.recreate_nested if stack.lineage[1:] else advice.recreate.format(stack=stack.name)
-        yield NextStep(
-            f"A deploy alone does not recreate a deleted resource. {recreate}. Its data does not come back"
-        )
-    # Such a change set sees only the types that have a read handler.
-    is_visible = [bool((schema := get_schema(name)) and schema.read_actions) for name in resource_types]
-    if is_visible and all(is_visible) and stack.source is SourceKind.CLOUDFORMATION and not stack.lineage[1:]:
+
+    is_nested = stack != stack.root
+    advice = SOURCE_ADVICE[stack.source]
+    if is_nested:
+        recreate = advice.recreate_nested
+    else:
+        recreate = advice.recreate.format(stack=stack.name)
+    yield NextStep(
+        f"A deploy alone does not recreate a deleted resource. {recreate}. Its data does not come back"
+    )
+
+    # A drift-aware change set sees only the types that have a read handler.
+    is_visible = all(schema and schema.read_actions for schema in map(get_schema, resource_types))
+    if is_visible and stack.source is SourceKind.CLOUDFORMATION and not is_nested:
         yield NextStep(DRIFT_AWARE_CHANGE_SET)
 
 

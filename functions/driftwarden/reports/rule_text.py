@@ -29,25 +29,25 @@ def format_ignore_rule(
     For a low or medium finding, the rule matches any value at the path, and otherwise only the current one.
     Without a `stack`, it matches every resource of the type, or of all types for a tag with any value.
     """
-    level, path = finding.severity.highest_level, format_path(finding.path)
+    level = finding.severity.highest_level
+    path = format_path(finding.path)
     # A masked path, such as `Tags.***`, can also be that of other entries.
     pins_value = level.is_at_least(SeverityLevel.HIGH) or MASK in path
-    value = "absent = true" if finding.live is ABSENT else f"value = {_format_value(finding.live)}"
-    comment = f"  # {MASK} matches any masked value" if MASK in value else ""
     if stack is not None:
         scope = {"stack": glob.escape(stack), "logical_id": glob.escape(finding.logical_id)}
     elif finding.path[1:] and str(finding.path[0]).endswith("Tags") and not pins_value:
         scope = {"type": "*"}
     else:
         scope = {"type": glob.escape(finding.resource_type)}
-    return [
-        "[[ignore]]",
-        *(f"{key} = {_quote(pattern)}" for key, pattern in scope.items()),
-        f"path = {_quote(path)}",
-        *([value + comment] if pins_value else []),
-        f"max_severity = '{level}'",
-        f"reason = {_quote(reason)}",
-    ]
+
+    lines = ["[[ignore]]"]
+    lines += [f"{key} = {_quote(pattern)}" for key, pattern in scope.items()]
+    lines.append(f"path = {_quote(path)}")
+    if pins_value:
+        lines.append(_format_condition(finding.live))
+    lines.append(f"max_severity = '{level}'")
+    lines.append(f"reason = {_quote(reason)}")
+    return lines
 
 
 def format_author_rule(stack: str, logical_id: str, path: str, role: str, reason: str) -> list[str]:
@@ -71,19 +71,43 @@ def remove_ignore_rules(text: str, rules: Sequence[IgnoreRule]) -> str:
     lines = text.splitlines(keepends=True)
     starts = [rule.line - 1 for rule in rules if _TABLE_HEADER.match(lines[rule.line - 1])]
     for start in sorted(starts, reverse=True):
-        end = next((n for n in range(start + 1, len(lines)) if _TABLE_HEADER.match(lines[n])), len(lines))
-        while end > start and lines[end - 1].lstrip()[:1] in ("", "#"):
-            end -= 1
-        del lines[start - (start > 0 and not lines[start - 1].strip()) : end]
-    expected, numbers = tomllib.loads(text), {rule.number for rule in rules}
+        del lines[_find_table(lines, start)]
+    result = "".join(lines)
+
+    # The edit is safe only if the parsed file lacks these rules and nothing else.
+    expected = tomllib.loads(text)
+    numbers = {rule.number for rule in rules}
     expected["ignore"] = [table for n, table in enumerate(expected["ignore"], 1) if n not in numbers]
     with suppress(tomllib.TOMLDecodeError):
-        if {"ignore": []} | tomllib.loads(result := "".join(lines)) == expected:
+        if {"ignore": []} | tomllib.loads(result) == expected:
             return result
     raise ConfigurationError(
         f"Remove {' and '.join(map(str, rules))} yourself, with `driftwarden rules show` and `rules store`. "
         "The file's layout does not allow it to be done safely."
     )
+
+
+def _find_table(lines: Sequence[str], header: int) -> slice:
+    """Return the lines of the table whose header is at an index, and one blank line before it."""
+    end = header + 1
+    while end < len(lines) and not _TABLE_HEADER.match(lines[end]):
+        end += 1
+    # Comments and blank lines at the end belong to the next table.
+    while lines[end - 1].lstrip()[:1] in ("", "#"):
+        end -= 1
+
+    if header > 0 and not lines[header - 1].strip():
+        return slice(header - 1, end)
+    return slice(header, end)
+
+
+def _format_condition(live: Any) -> str:
+    if live is ABSENT:
+        return "absent = true"
+    line = f"value = {_format_value(live)}"
+    if MASK in line:
+        line += f"  # {MASK} matches any masked value"
+    return line
 
 
 def _format_value(value: Any) -> str:
@@ -96,17 +120,30 @@ def _format_value(value: Any) -> str:
         return f"[{', '.join(map(_format_value, value))}]"
     if isinstance(value, int):
         return json.dumps(value)
-    text = strip_fingerprints(value) if isinstance(value, str) else json.dumps(value, default=repr)
+    if isinstance(value, str):
+        text = strip_fingerprints(value)
+    else:
+        text = json.dumps(value, default=repr)
     return _quote(escape_pattern(text))
 
 
 def _format_key(name: str) -> str:
-    return name if re.fullmatch(r"[A-Za-z0-9_-]+", name) else _quote(name)
+    if re.fullmatch(r"[A-Za-z0-9_-]+", name):
+        return name
+    return _quote(name)
 
 
 def _quote(text: str) -> str:
     """Return a TOML string. The literal form needs no second level of escapes."""
     if text.isprintable() and "'" not in text:
         return f"'{text}'"
-    escaped = text.replace("\\", "\\\\").replace('"', '\\"')
-    return '"' + "".join(char if char.isprintable() else f"\\U{ord(char):08x}" for char in escaped) + '"'
+    escaped = "".join(map(_escape_char, text))
+    return f'"{escaped}"'
+
+
+def _escape_char(char: str) -> str:
+    if char in ("\\", '"'):
+        return f"\\{char}"
+    if char.isprintable():
+        return char
+    return f"\\U{ord(char):08x}"

@@ -19,6 +19,7 @@ from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.severity import Severity
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 
@@ -71,30 +72,45 @@ def summarize_finding(finding: Finding) -> str:
         return sentence
     if finding.kind is Kind.ADDITION and finding.expected is ABSENT:
         # The child's name is left out, so that one script's additions read the same in every stack.
-        change = Change((finding.path[0], 0)[: len(finding.path)], ABSENT, {})
+        path = finding.path[:1]
+        if len(finding.path) > 1:
+            path = (*path, 0)
+        change = Change(path, ABSENT, {})
     else:
         change = narrow_change(finding)
-    severity, text = finding.severity, _describe_change(change, finding.kind)
+    severity = finding.severity
+    text = _describe_change(change, finding.kind)
     consequence = _format_reason(severity.rule, severity.reason)
     if severity.rule == "ADD-PUBLIC":
         return f"the resource is open to the internet ({consequence})"
     if severity.rule == "ADD-CHILD" and finding.expected is ABSENT:
         return consequence
-    # The `G-` rules infer their reason from names, so each covers many different settings.
-    minimum = SeverityLevel.CRITICAL if severity.rule.startswith("G-") else SeverityLevel.HIGH
-    is_needed = severity.rule == "S-ROTATED" or (severity.built_in_level or severity.level).is_at_least(
-        minimum
-    )
     is_nested = any(isinstance(side, Mapping | list) for side in (change.expected, change.live))
-    return f"{consequence} ({text})" if consequence and (is_needed or is_nested) else text
+    if consequence and (is_nested or _needs_consequence(severity)):
+        return f"{consequence} ({text})"
+    return text
+
+
+def _needs_consequence(severity: Severity) -> bool:
+    """Return whether the consequence of a change matters more than its values."""
+    if severity.rule == "S-ROTATED":
+        return True
+    level = severity.built_in_level or severity.level
+    if severity.rule.startswith("G-"):
+        # These rules infer their reason from names, so each covers many different settings.
+        return level is SeverityLevel.CRITICAL
+    return level.is_at_least(SeverityLevel.HIGH)
 
 
 def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> str:
     """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
     if not path:
         return _describe_deletion(resource_type)
-    text, consequence = f"{_format_name(remove_target(path))} drifted", _format_reason(rule, reason)
-    return f"{consequence} ({text})" if consequence else text
+    text = f"{_format_name(remove_target(path))} drifted"
+    consequence = _format_reason(rule, reason)
+    if not consequence:
+        return text
+    return f"{consequence} ({text})"
 
 
 def remove_details(sentence: str) -> str:
@@ -104,25 +120,49 @@ def remove_details(sentence: str) -> str:
 
 def narrow_change(finding: Finding) -> Change:
     """Descend into a finding's objects and lists while only one field or element differs."""
-    path = remove_target(finding.path)
-    sides = (finding.expected, finding.live)
-    old, new = (side if side is ABSENT else strip_fingerprints(to_json_value(side)) for side in sides)
-    while True:
-        parts: list[tuple[Any, Any, Any]] = []
-        if isinstance(old, Mapping) and isinstance(new, Mapping):
-            pairs = ((key, old.get(key, ABSENT), new.get(key, ABSENT)) for key in {**old, **new})
-            parts = [pair for pair in pairs if pair[1] != pair[2]]
-        elif isinstance(old, list) and isinstance(new, list):
-            removed, added = diff_lists(old, new)
-            if max(len(removed), len(added)) == 1:
-                name, *others = set(map(get_element_name, (*removed, *added)))
-                index = new.index(added[0]) if added else old.index(removed[0])
-                step = name if name and not others else index
-                parts = [(step, next(iter(removed), ABSENT), next(iter(added), ABSENT))]
-        if len(parts) != 1:
-            return Change(path, old, new)
-        ((step, old, new),) = parts
-        path = (*path, step)
+    change = Change(
+        remove_target(finding.path), _to_display_value(finding.expected), _to_display_value(finding.live)
+    )
+    while inner := _find_inner_change(change):
+        change = inner
+    return change
+
+
+def _to_display_value(value: Any) -> Any:
+    if value is ABSENT:
+        return ABSENT
+    return strip_fingerprints(to_json_value(value))
+
+
+def _find_inner_change(change: Change) -> Change | None:
+    """Return the change of the only field or element that differs, or None."""
+    path, old, new = change
+    if isinstance(old, list) and isinstance(new, list):
+        return _find_element_change(path, old, new)
+    if isinstance(old, Mapping) and isinstance(new, Mapping):
+        keys = [key for key in {**old, **new} if old.get(key, ABSENT) != new.get(key, ABSENT)]
+        if len(keys) == 1:
+            (key,) = keys
+            return Change((*path, key), old.get(key, ABSENT), new.get(key, ABSENT))
+    return None
+
+
+def _find_element_change(path: Path, old: list[Any], new: list[Any]) -> Change | None:
+    removed, added = diff_lists(old, new)
+    if max(len(removed), len(added)) != 1:
+        return None
+    old_element = next(iter(removed), ABSENT)
+    new_element = next(iter(added), ABSENT)
+
+    name, *other_names = {get_element_name(element) for element in removed + added}
+    step: str | int
+    if name and not other_names:
+        step = name
+    elif added:
+        step = new.index(new_element)
+    else:
+        step = old.index(old_element)
+    return Change((*path, step), old_element, new_element)
 
 
 def _format_reason(rule: str, reason: str) -> str:
@@ -137,42 +177,72 @@ def _format_reason(rule: str, reason: str) -> str:
 
 def _describe_deletion(resource_type: str) -> str:
     words = _TYPE_WORD.findall(resource_type.rpartition("::")[2]) or ["Resource"]
-    return f"the {' '.join(word if word.isupper() else word.lower() for word in words)} was deleted"
+    for index, word in enumerate(words):
+        if not word.isupper():  # An acronym, such as DB, keeps its case.
+            words[index] = word.lower()
+    return f"the {' '.join(words)} was deleted"
 
 
 def _describe_change(change: Change, kind: Kind) -> str:
-    path, name = change.path, _format_name(change.path)
-    old, new = _format_value(change.expected), _format_value(change.live)
+    path = change.path
+    name = _format_name(change.path)
+    old = _format_value(change.expected)
+    new = _format_value(change.live)
     if kind is Kind.TEMPLATE_MISMATCH:
         # The deployment may never have applied the template's value, so nothing need have changed.
-        values = f"is {new}, but the template has {old}" if old and new else "differs from the template"
-        return f"{name} {values}"
+        if old and new:
+            return f"{name} is {new}, but the template has {old}"
+        return f"{name} differs from the template"
     if change.live is ABSENT:
         return f"{name} was removed"
     if change.expected is ABSENT:
         is_setting = new and not _is_tag(path) and isinstance(path[-1], str) and path[-1] != change.live
-        return f"{name} was set to {new}" if is_setting else f"{name} was {'added' if path[1:] else 'set'}"
-    return f"{name} changed from {old} to {new}" if old and new and old != new else f"{name} changed"
+        if is_setting:
+            return f"{name} was set to {new}"
+        if len(path) > 1:
+            return f"{name} was added"
+        return f"{name} was set"
+    if old and new and old != new:
+        return f"{name} changed from {old} to {new}"
+    return f"{name} changed"
 
 
 def _describe_open_port(finding: Finding) -> str:
     """Describe an inbound rule that admits more traffic. Return "" for any other finding."""
-    rule, severity = finding.live, finding.severity
-    is_wider = severity.rule == "P-SG-WIDE" and not severity.reason.startswith("stricter")
-    if not (isinstance(rule, Mapping) and (is_wider or severity.rule in _PUBLIC_PORT_RULES)):
+    rule = finding.live
+    severity = finding.severity
+    if not isinstance(rule, Mapping):
         return ""
-    sources = (rule.get(name) for name in ("CidrIp", "CidrIpv6", "SourceSecurityGroupId"))
-    source = _format_value(next(filter(None, sources), ABSENT)) if is_wider else "the internet"
-    protocol, first, last = (str(rule.get(name, "")).lower() for name in ("IpProtocol", "FromPort", "ToPort"))
-    if protocol in ("-1", "all"):
-        ports = "all ports are"
-    elif protocol in ("icmp", "icmpv6", "1", "58"):
-        ports = "ICMP is"
-    elif protocol in _PROTOCOLS and first.isdecimal() and last.isdecimal():
-        ports = _PROTOCOLS[protocol] + (f"port {first} is" if first == last else f"ports {first}-{last} are")
+    if severity.rule in _PUBLIC_PORT_RULES:
+        source = "the internet"
+    elif severity.rule == "P-SG-WIDE" and not severity.reason.startswith("stricter"):
+        source = _format_value(
+            rule.get("CidrIp") or rule.get("CidrIpv6") or rule.get("SourceSecurityGroupId") or ABSENT
+        )
     else:
         return ""
-    return source and f"{ports} open to {source}"
+
+    ports = _describe_ports(rule)
+    if ports and source:
+        return f"{ports} open to {source}"
+    return ""
+
+
+def _describe_ports(rule: Mapping[str, Any]) -> str:
+    """Return the start of a sentence, such as `UDP port 53 is`, or "" for a rare protocol."""
+    protocol = str(rule.get("IpProtocol", "")).lower()
+    if protocol in ("-1", "all"):
+        return "all ports are"
+    if protocol in ("icmp", "icmpv6", "1", "58"):
+        return "ICMP is"
+
+    first = str(rule.get("FromPort", ""))
+    last = str(rule.get("ToPort", ""))
+    if not (protocol in _PROTOCOLS and first.isdecimal() and last.isdecimal()):
+        return ""
+    if first == last:
+        return f"{_PROTOCOLS[protocol]}port {first} is"
+    return f"{_PROTOCOLS[protocol]}ports {first}-{last} are"
 
 
 def _is_tag(path: Path) -> bool:
@@ -182,7 +252,9 @@ def _is_tag(path: Path) -> bool:
 def _format_name(path: Path) -> str:
     """Format `tag team`, the end of a path, or `an entry of Layers`."""
     if _is_tag(path):
-        return f"tag {path[-1]}" if _is_plain(path[-1], _NAME) else "a tag"
+        if _is_plain(path[-1], _NAME):
+            return f"tag {path[-1]}"
+        return "a tag"
     names: list[str] = []
     for step in reversed(path):
         if names and len(".".join([str(step), *names])) > _MAX_PATH_LENGTH:
@@ -190,7 +262,9 @@ def _format_name(path: Path) -> str:
         if _is_plain(step, _NAME):
             names.insert(0, str(step))
     name = ".".join(names) or "the resource"
-    return name if _is_plain(path[-1], _NAME) else f"an entry of {name}"
+    if _is_plain(path[-1], _NAME):
+        return name
+    return f"an entry of {name}"
 
 
 def _format_value(value: Any) -> str:
@@ -199,7 +273,9 @@ def _format_value(value: Any) -> str:
         return format_json(value)
     if not _is_plain(value, _VALUE):
         return ""
-    return str(value) if value and " " not in value else f'"{value}"'
+    if value and " " not in value:
+        return str(value)
+    return f'"{value}"'
 
 
 def _is_plain(text: Any, pattern: re.Pattern[str]) -> bool:

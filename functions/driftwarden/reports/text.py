@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sized
 from typing import Final
 
 from driftwarden.core.exit_codes import is_checked, is_incomplete
@@ -33,6 +33,7 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.MEDIUM: "warn",
     SeverityLevel.LOW: "dim",
 }
+_SYMBOLS: Final[Mapping[Style, str]] = {"good": "✓", "warn": "⚠", "bad": "✗"}
 
 
 def format_report(report: StackReport, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
@@ -69,7 +70,8 @@ def _format_findings(report: StackReport, findings: Iterable[Finding], width: in
     resources = {resource.logical_id: resource for resource in report.resources}
     level = None
     for logical_id, group in group_by(shown, lambda finding: finding.logical_id).items():
-        if level is not (level := group[0].severity.level):
+        if group[0].severity.level is not level:
+            level = group[0].severity.level
             yield StyledLine(f"  {level.value.upper()}", SEVERITY_STYLES[level])
         yield from _format_heading(resources[logical_id])
         for finding in group:
@@ -80,10 +82,10 @@ def _format_findings(report: StackReport, findings: Iterable[Finding], width: in
 def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
     if resource.outcome is Outcome.DELETED:
         yield StyledLine(f"  - {format_resource(resource)}: deleted in AWS, still part of the stack", "bad")
+    elif resource.outcome is Outcome.DRIFTED:
+        yield StyledLine(f"  ~ {format_resource(resource)}", "bad")
     else:
-        yield StyledLine(
-            f"  ~ {format_resource(resource)}", "bad" if resource.outcome is Outcome.DRIFTED else "warn"
-        )
+        yield StyledLine(f"  ~ {format_resource(resource)}", "warn")
     for label, value in (("physical id", resource.physical_id), ("construct", resource.construct_path)):
         if value:
             yield StyledLine(f"      {label}: {escape_controls(value)}", "dim")
@@ -92,11 +94,11 @@ def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
 def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
     if finding.path:
         yield from format_change_lines(format_path(finding.path), finding.expected, finding.live, width)
-    severity, since = (
-        finding.severity,
-        f", changed since the snapshot of {finding.since}" if finding.since else "",
-    )
-    text = f"{severity.level}: {severity.reason} [{format_rule_ids(finding)}] ({finding.kind}{since})"
+    severity = finding.severity
+    kind = str(finding.kind)
+    if finding.since:
+        kind += f", changed since the snapshot of {finding.since}"
+    text = f"{severity.level}: {severity.reason} [{format_rule_ids(finding)}] ({kind})"
     yield StyledLine(
         f"        {escape_controls(text)}{format_id(finding.id)}", SEVERITY_STYLES[severity.level]
     )
@@ -131,9 +133,14 @@ def format_masked(report: StackReport) -> Iterator[StyledLine]:
 
 
 def _format_gaps(report: StackReport, *, verbose: bool) -> Iterator[StyledLine]:
-    if summary := summarize_gaps(report.resources):
-        yield StyledLine(f"  {summary}{'' if verbose else ' (--verbose gives the reasons)'}", "warn")
-    for resource, gap in sort_gaps(report.resources) if verbose else ():
+    summary = summarize_gaps(report.resources)
+    if not summary:
+        return
+    if not verbose:
+        yield StyledLine(f"  {summary} (--verbose gives the reasons)", "warn")
+        return
+    yield StyledLine(f"  {summary}", "warn")
+    for resource, gap in sort_gaps(report.resources):
         yield StyledLine(f"    ! {format_gap(resource, gap)}", "warn")
 
 
@@ -152,10 +159,11 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
         heading = f"  {_format_count(resources, 'resource')} only PARTIALLY compared:"
     yield StyledLine(heading, "warn")
     for resource in resources:
-        cause = resource.cause.value if resource.cause else ""
-        reason = f": {escape_controls(resource.reason)}" if resource.reason else ""
-        yield StyledLine(f"    ! {format_resource(resource)} [{cause}]{reason}", "warn")
-        for gap in (gap for gap in resource.gaps if gap.fixable and not gap.acknowledged_by):
+        cause = resource.cause or ""
+        yield StyledLine(f"    ! {format_resource(resource)} [{cause}]{_format_reason(resource)}", "warn")
+        for gap in resource.gaps:
+            if gap.acknowledged_by or not gap.fixable:
+                continue
             yield StyledLine(
                 "        to ignore this gap and every edit of the value, add to the rule file:", "dim"
             )
@@ -164,6 +172,12 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
             yield StyledLine(
                 f"        potential severity of undetected drift: {resource.potential_severity.value}", "dim"
             )
+
+
+def _format_reason(resource: ResourceResult) -> str:
+    if not resource.reason:
+        return ""
+    return f": {escape_controls(resource.reason)}"
 
 
 def _format_rule(resource: ResourceResult, gap: Gap) -> Iterator[str]:
@@ -183,16 +197,15 @@ def _format_unsupported(report: StackReport) -> Iterator[StyledLine]:
             f"  {_format_count(resources, 'resource')} with drift unknown (not supported):", "dim"
         )
     for resource in resources:
-        reason = f": {escape_controls(resource.reason)}" if resource.reason else ""
-        yield StyledLine(f"    ? {format_resource(resource)}{reason}", "dim")
+        yield StyledLine(f"    ? {format_resource(resource)}{_format_reason(resource)}", "dim")
 
 
 def _is_uncompared(resource: ResourceResult) -> bool:
     if resource.cause is NotComparedCause.UNRESOLVED_TOKEN:
         return not resource.references_unresolved  # Then the unknown value is a part of its id.
-    return resource.cause not in {None, NotComparedCause.REFUSED} and not resource.list_gaps(
-        GapCause.UNLISTED
-    )
+    if resource.cause in (None, NotComparedCause.REFUSED):
+        return False
+    return not resource.list_gaps(GapCause.UNLISTED)
 
 
 def _is_partly_compared(resource: ResourceResult) -> bool:
@@ -205,38 +218,50 @@ def _is_nested(resource: ResourceResult) -> bool:
 
 def format_summary(report: StackReport) -> StyledLine:
     """Format the summary line, with a check mark only for a complete, clean scan."""
-    drifted = _filter_by_outcome(report, Outcome.DRIFTED)
-    deleted = _filter_by_outcome(report, Outcome.DELETED)
-    coverage = format_coverage(report)
-    if drifted or deleted:
-        parts = [_format_count(drifted, "resource") + " drifted"] if drifted else []
-        parts += [f"{len(deleted)} deleted"] if deleted else []
-        return StyledLine(f"✗ {format_stack(report)}: {', '.join(parts)} — {coverage}", "bad")
-    if differing := {finding.logical_id for finding in report.findings if not finding.suppression}:
-        count = _format_count(differing, "resource")
-        return StyledLine(
-            f"⚠ {format_stack(report)}: {count} with findings that --strict counts as drift — {coverage}",
-            "warn",
-        )
-    suppressed = _format_count(report.findings, "suppressed finding")
-    verdict = f"no drift apart from {suppressed}" if report.findings else "no drift detected"
-    if any(r.outcome is Outcome.CLEAN or _is_partly_compared(r) or _is_nested(r) for r in report.resources):
-        complete = not any(
-            _is_partly_compared(r) or r.cause or r.outcome is Outcome.NOT_SUPPORTED for r in report.resources
-        )
-        is_tolerated = any(f.suppression and f.suppression.is_exception for f in report.findings)
-        glyph, style = ("✓", "good") if complete and not is_tolerated else ("⚠", "warn")
-        return StyledLine(f"{glyph} {format_stack(report)}: {verdict} — {coverage}", style)  # type: ignore[arg-type]
+    verdict, style = _build_verdict(report)
     return StyledLine(
-        f"⚠ {format_stack(report)}: no drift detected, but NOTHING was compared — {coverage}", "warn"
+        f"{_SYMBOLS[style]} {format_stack(report)}: {verdict} — {format_coverage(report)}", style
     )
+
+
+def _build_verdict(report: StackReport) -> tuple[str, Style]:
+    counts = []
+    if drifted := _filter_by_outcome(report, Outcome.DRIFTED):
+        counts.append(f"{_format_count(drifted, 'resource')} drifted")
+    if deleted := _filter_by_outcome(report, Outcome.DELETED):
+        counts.append(f"{len(deleted)} deleted")
+    if counts:
+        return ", ".join(counts), "bad"
+
+    if differing := {finding.logical_id for finding in report.findings if not finding.suppression}:
+        return f"{_format_count(differing, 'resource')} with findings that --strict counts as drift", "warn"
+    if not any(map(_is_compared, report.resources)):
+        return "no drift detected, but NOTHING was compared", "warn"
+
+    verdict = "no drift detected"
+    if report.findings:
+        verdict = f"no drift apart from {_format_count(report.findings, 'suppressed finding')}"
+    is_tolerated = any(item.suppression and item.suppression.is_exception for item in report.findings)
+    if is_tolerated or any(map(_has_gap, report.resources)):
+        return verdict, "warn"
+    return verdict, "good"
+
+
+def _is_compared(resource: ResourceResult) -> bool:
+    """Return whether any part of a resource without drift was compared, here or in a report of its own."""
+    return resource.outcome is Outcome.CLEAN or _is_partly_compared(resource) or _is_nested(resource)
+
+
+def _has_gap(resource: ResourceResult) -> bool:
+    return bool(resource.gaps or resource.cause) or resource.outcome is Outcome.NOT_SUPPORTED
 
 
 def format_stack(report: StackReport) -> str:
     """Format `Shop (eu-west-1)`, with the account if the report has one."""
-    region = escape_controls(report.ref.region) or "region unknown"
-    account = f", account {report.account}" if report.account else ""
-    return f"{escape_controls(report.ref.name)} ({region}{account})"
+    location = escape_controls(report.ref.region) or "region unknown"
+    if report.account:
+        location += f", account {report.account}"
+    return f"{escape_controls(report.ref.name)} ({location})"
 
 
 def format_coverage(report: StackReport) -> str:
@@ -248,22 +273,31 @@ def format_coverage(report: StackReport) -> str:
     fully_checked = len(attempted) - len(partly)
     if partly:
         failed = sum(map(_is_uncompared, partly))
-        kinds = [f"{len(partly) - failed} only partially compared"] if len(partly) > failed else []
-        kinds += [f"{failed} not compared at all"] if failed else []
+        kinds = []
+        if len(partly) > failed:
+            kinds.append(f"{len(partly) - failed} only partially compared")
+        if failed:
+            kinds.append(f"{failed} not compared at all")
         text = f"{fully_checked} of {_format_count(attempted, 'resource')} fully checked ({', '.join(kinds)})"
     elif attempted:
         text = f"{_format_count(attempted, 'resource')} checked"
     else:
         text = f"0 of {_format_count(report.resources, 'resource')} checked"
-    extra = [f"{len(unsupported)} unsupported"] if unsupported else []
+
+    extra = []
+    if unsupported:
+        extra.append(f"{len(unsupported)} unsupported")
     nested = list(filter(_is_nested, skipped))
-    extra += [f"{len(skipped) - len(nested)} skipped"] if skipped != nested else []
-    extra += [f"{_format_count(nested, 'nested stack')} reported separately"] if nested else []
+    if skipped != nested:
+        extra.append(f"{len(skipped) - len(nested)} skipped")
+    if nested:
+        extra.append(f"{_format_count(nested, 'nested stack')} reported separately")
     if attempted or not extra:
         return ", ".join([text, *extra])
     return f"{text} ({', '.join(extra)})"
 
 
-def _format_count(items: Iterable[object], noun: str) -> str:
-    number = len(list(items))
-    return f"{number} {noun}{'' if number == 1 else 's'}"
+def _format_count(items: Sized, noun: str) -> str:
+    if len(items) == 1:
+        return f"1 {noun}"
+    return f"{len(items)} {noun}s"

@@ -46,10 +46,16 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
         finding: The finding, which need not be in the report.
         is_closed: Marks it `ARCHIVED`.
     """
-    account, observed_at, identifiers = scan.account, scan.finished_at, scan.get_identifiers(finding)
+    account = scan.account
+    observed_at = scan.finished_at
     partition = get_partition(scan.region)
     product = f"arn:{partition}:securityhub:{scan.region}:{account}:product/{account}/default"
-    actor = shorten(format_actor(finding), _MAX_NAME_LENGTH)
+    if is_closed:
+        state = "ARCHIVED"
+        recommendation = _SEE_REPORT
+    else:
+        state = "ACTIVE"
+        recommendation = _format_recommendation(scan, finding)
     first_seen = finding.status.first_seen if finding.status else observed_at
     return {
         "SchemaVersion": "2018-10-08",
@@ -66,39 +72,43 @@ def build_asff_finding(scan: ScanReport, finding: Finding, *, is_closed: bool = 
         "FindingProviderFields": {"Severity": {"Label": finding.severity.level.name}, "Types": _TYPES},
         "Title": shorten(format_title(finding), 220),
         "Description": shorten(format_description(scan.stack_id.ref, finding), _MAX_TEXT_LENGTH - 30),
-        "Remediation": {
-            "Recommendation": {"Text": _SEE_REPORT if is_closed else _format_recommendation(scan, finding)}
-        },
-        "ProductFields": {
-            "driftwarden/version": __version__,
-            "driftwarden/id": finding.masked_id
-            or compute_finding_id(scan.stack_id, finding.logical_id, format_path(finding.path)),
-            "driftwarden/stack": scan.stack[:_MAX_NAME_LENGTH],
-            "driftwarden/source": scan.source.value,
-            "driftwarden/path": shorten(format_path(finding.path), _MAX_NAME_LENGTH) or "(the resource)",
-            "driftwarden/rule": finding.severity.rule,
-            "driftwarden/controls": " ".join(finding.severity.controls) or "none",
-            **({"driftwarden/changedBy": actor} if actor else {}),
-        },
-        "Resources": [
-            {
-                "Type": "Other",
-                "Id": f"{scan.stack}/{finding.logical_id}"[:_MAX_ID_LENGTH],
-                "Partition": partition,
-                "Region": scan.region,
-                "Details": {
-                    "Other": {
-                        "Type": finding.resource_type,
-                        "LogicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
-                        "PhysicalId": shorten(identifiers.get("physicalId", "unknown"), _MAX_NAME_LENGTH),
-                        "ConstructPath": shorten(
-                            identifiers.get("constructPath", "unknown"), _MAX_NAME_LENGTH
-                        ),
-                    }
-                },
-            }
-        ],
-        "RecordState": "ARCHIVED" if is_closed else "ACTIVE",
+        "Remediation": {"Recommendation": {"Text": recommendation}},
+        "ProductFields": _build_product_fields(scan, finding),
+        "Resources": [_build_resource(scan, finding)],
+        "RecordState": state,
+    }
+
+
+def _build_product_fields(scan: ScanReport, finding: Finding) -> dict[str, str]:
+    path = format_path(finding.path)
+    fields = {
+        "driftwarden/version": __version__,
+        "driftwarden/id": finding.masked_id or compute_finding_id(scan.stack_id, finding.logical_id, path),
+        "driftwarden/stack": scan.stack[:_MAX_NAME_LENGTH],
+        "driftwarden/source": scan.source.value,
+        "driftwarden/path": shorten(path, _MAX_NAME_LENGTH) or "(the resource)",
+        "driftwarden/rule": finding.severity.rule,
+        "driftwarden/controls": " ".join(finding.severity.controls) or "none",
+    }
+    if actor := format_actor(finding):
+        fields["driftwarden/changedBy"] = shorten(actor, _MAX_NAME_LENGTH)
+    return fields
+
+
+def _build_resource(scan: ScanReport, finding: Finding) -> dict[str, Any]:
+    identifiers = scan.get_identifiers(finding)
+    details = {
+        "Type": finding.resource_type,
+        "LogicalId": shorten(finding.logical_id, _MAX_NAME_LENGTH),
+        "PhysicalId": shorten(identifiers.get("physicalId", "unknown"), _MAX_NAME_LENGTH),
+        "ConstructPath": shorten(identifiers.get("constructPath", "unknown"), _MAX_NAME_LENGTH),
+    }
+    return {
+        "Type": "Other",
+        "Id": f"{scan.stack}/{finding.logical_id}"[:_MAX_ID_LENGTH],
+        "Partition": get_partition(scan.region),
+        "Region": scan.region,
+        "Details": {"Other": details},
     }
 
 

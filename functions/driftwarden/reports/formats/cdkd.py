@@ -30,38 +30,58 @@ _OPTIONAL_GROUPS: Final = (
 )  # fmt: skip
 
 _Entries = Iterator[tuple[str, dict[str, Any]]]
+"""The entries of one resource, each with the name of its group."""
 
 
 def build_stack_object(report: StackReport) -> dict[str, Any]:
     """Build the JSON object of one stack. Groups that cdkd does not print are omitted when empty."""
+    content: dict[str, Any] = {"stack": report.ref.name, "region": report.ref.region}
+    if report.account:
+        content["account"] = report.account
+    if report.origin and report.origin.stack_arn:
+        content["stackArn"] = report.origin.stack_arn
+    for name, entries in _build_groups(report).items():
+        if entries or name in _REQUIRED_GROUPS:
+            content[name] = entries
+    return content
+
+
+def _build_groups(report: StackReport) -> dict[str, list[Any]]:
     findings = group_by(report.findings, lambda finding: finding.logical_id)
     groups: dict[str, list[Any]] = {name: [] for name in (*_REQUIRED_GROUPS, *_OPTIONAL_GROUPS)}
     for resource in report.resources:
-        is_nested = (resource.resource_type, report.ref.source) == (NESTED_STACK_TYPE, SourceKind.CDKD)
-        # Scripts written for cdkd find a nested stack under `notSupported`.
-        renamed = {"skipped": "notSupported"} if is_nested else {}
+        is_nested = resource.resource_type == NESTED_STACK_TYPE and report.ref.source == SourceKind.CDKD
         for name, fields in _iter_entries(resource, findings.get(resource.logical_id, []), report.policy):
-            group = renamed.get(name, name)
-            groups[group].append({"logicalId": resource.logical_id, "type": resource.resource_type, **fields})
-    groups["severities"].sort(
-        key=lambda e: ("level" not in e, SeverityLevel(e.get("level") or e["potentialSeverity"]).rank)
-    )
-    groups["suppressed"] = [
-        dump_record(replace(f, id="")) for f in sort_findings(report.findings, suppressed=True)
-    ]
+            entry = {"logicalId": resource.logical_id, "type": resource.resource_type, **fields}
+            if is_nested and name == "skipped":
+                # Scripts written for cdkd find a nested stack under `notSupported`.
+                groups["notSupported"].append(entry)
+            else:
+                groups[name].append(entry)
+
+    groups["severities"].sort(key=_rank_severity_entry)
+    suppressed = sort_findings(report.findings, suppressed=True)
+    groups["suppressed"] = [dump_record(replace(finding, id="")) for finding in suppressed]
     groups["warnings"] = list_warnings(report.warnings, report.resources)
-    return {
-        "stack": report.ref.name,
-        "region": report.ref.region,
-        **({"account": report.account} if report.account else {}),
-        **({"stackArn": report.origin.stack_arn} if report.origin and report.origin.stack_arn else {}),
-        **{name: entries for name, entries in groups.items() if entries or name in _REQUIRED_GROUPS},
-    }
+    return groups
+
+
+def _rank_severity_entry(entry: dict[str, Any]) -> tuple[int, int]:
+    """Sort findings before uncompared resources, and each of the two by severity."""
+    if "level" in entry:
+        return 0, SeverityLevel(entry["level"]).rank
+    return 1, SeverityLevel(entry["potentialSeverity"]).rank
 
 
 def format_cdkd_path(path: Path) -> str:
     """Format a path as cdkd does, without quoting keys that contain dots."""
-    return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path).removeprefix(".")
+    text = ""
+    for step in path:
+        if isinstance(step, int):
+            text += f"[{step}]"
+        else:
+            text += f".{step}"
+    return text.removeprefix(".")
 
 
 def serialize_change(finding: Finding) -> dict[str, Any]:
@@ -71,45 +91,72 @@ def serialize_change(finding: Finding) -> dict[str, Any]:
 
 def _iter_entries(resource: ResourceResult, findings: Sequence[Finding], policy: DriftPolicy) -> _Entries:
     shown = [finding for finding in findings if not finding.suppression]
-    drifted = _join(resource, (f for f in shown if f.path and policy.includes(f.kind)))
-    mismatches = _join(resource, (f for f in shown if f.kind is Kind.TEMPLATE_MISMATCH))
-    appeared = _join(
-        resource,
-        (f for f in shown if f.kind is not Kind.TEMPLATE_MISMATCH and not policy.includes(f.kind)),
-    )
-    yield from _iter_outcomes(resource, drifted)
-    changes = {
-        "templateMismatches": [serialize_change(f) | {"seenAsDrift": f.seen_as_drift} for f in mismatches],
-        "appeared": list(map(serialize_change, appeared)),
-        "ignored": [
-            serialize_change(f) | {"reason": f.suppression.reason}
-            for f in findings
-            if f.suppression
-            and (
-                f.suppression.recheck_at
-                or f.suppression.kind in (SuppressionKind.RULE, SuppressionKind.NOT_SELECTED)
-            )
-        ],
-    }
-    paths: dict[str, list[Any]] = {
-        "masked": [format_cdkd_path(gap.path) for gap in resource.list_gaps(GapCause.MASKED)],
-        "partlyCompared": [
-            {"path": format_cdkd_path(gap.path), "reason": gap.reason}
-            for gap in resource.list_gaps(GapCause.UNRETURNED)
-        ],
-        "changedSinceSnapshot": [
-            {"path": format_cdkd_path(f.path), "since": f.since}
-            | ({"revertible": True} if f.revertible else {})
-            for f in _join(resource, (f for f in shown if f.since))
-        ],
-    }
-    yield from ((group, {"changes": items}) for group, items in changes.items() if items)
-    yield from ((group, {"paths": items}) for group, items in paths.items() if items)
+    drifted = [finding for finding in shown if finding.path and policy.includes(finding.kind)]
+    yield from _iter_outcomes(resource, _join_elements(resource, drifted))
+    yield from _iter_other_changes(resource, shown, policy)
+    yield from _iter_ignored(findings)
+    yield from _iter_gaps(resource)
+    yield from _iter_snapshot_changes(resource, shown)
     if identifiers := get_identifiers(resource):
         yield "resources", identifiers
-    for finding in _join(resource, shown):
-        location = {"path": format_cdkd_path(finding.path)} if finding.path else {}
-        yield "severities", location | dump_record(replace(finding.severity, built_in_level=None))
+    yield from _iter_severities(resource, shown)
+
+
+def _iter_other_changes(resource: ResourceResult, shown: Sequence[Finding], policy: DriftPolicy) -> _Entries:
+    """Yield the template mismatches, and the undeclared values that do not count as drift."""
+    mismatches = []
+    appeared = []
+    for finding in shown:
+        if finding.kind is Kind.TEMPLATE_MISMATCH:
+            mismatches.append(finding)
+        elif not policy.includes(finding.kind):
+            appeared.append(finding)
+
+    if joined := _join_elements(resource, mismatches):
+        changes = [serialize_change(finding) | {"seenAsDrift": finding.seen_as_drift} for finding in joined]
+        yield "templateMismatches", {"changes": changes}
+    if joined := _join_elements(resource, appeared):
+        yield "appeared", {"changes": [serialize_change(finding) for finding in joined]}
+
+
+def _iter_ignored(findings: Sequence[Finding]) -> _Entries:
+    changes = []
+    for finding in findings:
+        suppression = finding.suppression
+        if not suppression:
+            continue
+        if suppression.recheck_at or suppression.kind in (SuppressionKind.RULE, SuppressionKind.NOT_SELECTED):
+            changes.append(serialize_change(finding) | {"reason": suppression.reason})
+    if changes:
+        yield "ignored", {"changes": changes}
+
+
+def _iter_gaps(resource: ResourceResult) -> _Entries:
+    if masked := resource.list_gaps(GapCause.MASKED):
+        yield "masked", {"paths": [format_cdkd_path(gap.path) for gap in masked]}
+    if unreturned := resource.list_gaps(GapCause.UNRETURNED):
+        paths = [{"path": format_cdkd_path(gap.path), "reason": gap.reason} for gap in unreturned]
+        yield "partlyCompared", {"paths": paths}
+
+
+def _iter_snapshot_changes(resource: ResourceResult, shown: Sequence[Finding]) -> _Entries:
+    from_snapshot = [finding for finding in shown if finding.since]
+    paths = []
+    for finding in _join_elements(resource, from_snapshot):
+        entry: dict[str, Any] = {"path": format_cdkd_path(finding.path), "since": finding.since}
+        if finding.revertible:
+            entry["revertible"] = True
+        paths.append(entry)
+    if paths:
+        yield "changedSinceSnapshot", {"paths": paths}
+
+
+def _iter_severities(resource: ResourceResult, shown: Sequence[Finding]) -> _Entries:
+    for finding in _join_elements(resource, shown):
+        entry = dump_record(replace(finding.severity, built_in_level=None))
+        if finding.path:
+            entry = {"path": format_cdkd_path(finding.path), **entry}
+        yield "severities", entry
     if resource.potential_severity:
         yield "severities", {"potentialSeverity": resource.potential_severity.value}
 
@@ -120,7 +167,8 @@ def _iter_outcomes(resource: ResourceResult, drifted: Sequence[Finding]) -> _Ent
     A deleted resource is repeated in `notCompared`, to fail `.drifted == [] and .notCompared == []`,
     and one with NoEcho values is not `clean`.
     """
-    fields, cause = {"referencesUnresolved": resource.references_unresolved}, get_not_compared_cause(resource)
+    fields = {"referencesUnresolved": resource.references_unresolved}
+    cause = get_not_compared_cause(resource)
     if drifted:
         yield "drifted", {**fields, "changes": list(map(serialize_change, drifted))}
     elif resource.outcome in (Outcome.DELETED, Outcome.NOT_SUPPORTED, Outcome.SKIPPED):
@@ -131,12 +179,16 @@ def _iter_outcomes(resource: ResourceResult, drifted: Sequence[Finding]) -> _Ent
         yield "notCompared", {**fields, "cause": (cause or resource.outcome).value}
 
 
-def _join(resource: ResourceResult, findings: Iterable[Finding]) -> list[Finding]:
+def _join_elements(resource: ResourceResult, findings: Iterable[Finding]) -> list[Finding]:
     """Replace the elements of each list by one finding that has the whole list and their highest severity."""
     joined: dict[Path, Finding] = {}
     for finding in findings:
         parent = get_parent_path(finding.path)
-        sides = resource.lists.get(parent)
-        whole = replace(finding, path=parent, expected=sides[0], live=sides[1]) if sides else finding
-        joined[whole.path] = min(joined.get(whole.path, whole), whole, key=lambda f: f.severity.level.rank)
+        whole = finding
+        if parent in resource.lists:
+            expected, live = resource.lists[parent]
+            whole = replace(finding, path=parent, expected=expected, live=live)
+        earlier = joined.get(whole.path)
+        if earlier is None or whole.severity.level.rank < earlier.severity.level.rank:
+            joined[whole.path] = whole
     return list(joined.values())

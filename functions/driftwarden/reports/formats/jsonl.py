@@ -49,7 +49,9 @@ def build_entries(scan: ScanReport) -> Iterator[dict[str, Any]]:
             "cause": item.cause,
         }
     for item in scan.resources:
-        whole = [Gap(path=(), reason=item.reason)] if item.outcome is Outcome.NOT_SUPPORTED else []
-        for gap in (*whole, *item.gaps):
+        gaps = list(item.gaps)
+        if item.outcome is Outcome.NOT_SUPPORTED:
+            gaps.insert(0, Gap(path=(), reason=item.reason))
+        for gap in gaps:
             resource = {"logicalId": item.logical_id, "type": item.resource_type}
             yield {"kind": "gap", **stack, **resource, **dump_record(gap)}

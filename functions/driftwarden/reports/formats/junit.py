@@ -55,12 +55,9 @@ def _add_suite(root: ET.Element, scan: ScanReport) -> None:
     findings = group_by(scan.findings, lambda finding: finding.logical_id)
     for resource in sorted(scan.resources, key=lambda resource: resource.logical_id):
         _add_case(suite, resource, findings.get(resource.logical_id, []))
-    for name, tag in {
-        "tests": "testcase",
-        "failures": "failure",
-        "errors": "error",
-        "skipped": "skipped",
-    }.items():
+
+    counted_tags = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
+    for name, tag in counted_tags.items():
         suite.set(name, str(len(suite.findall(f".//{tag}"))))
 
 
@@ -83,8 +80,10 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
         ET.SubElement(case, "skipped", message=escape_controls(resource.reason) or message)
     elif resource.cause or resource.gaps:
         ET.SubElement(case, "skipped", message="not fully compared")
-    notes = [format_gap(resource, gap) for gap in list_quiet_gaps(resource)]
-    if notes := [*map(format_suppressed, sort_findings(findings, suppressed=True)), *notes]:
+
+    notes = [format_suppressed(finding) for finding in sort_findings(findings, suppressed=True)]
+    notes += [format_gap(resource, gap) for gap in list_quiet_gaps(resource)]
+    if notes:
         ET.SubElement(case, "system-out").text = "\n".join(notes)
 
 

@@ -44,9 +44,11 @@ def render(scans: Sequence[ScanReport]) -> bytes:
         for scan in scans
         for text in map(format_suppressed, sort_findings(scan.findings, suppressed=True))
     ]
-    count = f", {len(suppressed):,} suppressed" if suppressed else ""
+    summary = _format_summary(scans, len(pairs))
+    if suppressed:
+        summary += f", {len(suppressed):,} suppressed"
     lines = [
-        f"### Driftwarden: {_format_summary(scans, len(pairs))}{count}",
+        f"### Driftwarden: {summary}",
         *format_table(_COLUMNS, [_build_row(*pair) for pair in pairs]),
         *format_list("Suppressed findings:", suppressed),
         *format_list("Warnings and resources that were not fully compared:", notes, _MAX_NOTES_LENGTH),
@@ -58,15 +60,20 @@ def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
     stacks = format_count(len(scans), "stack")
     if finding_count:
         return f"{format_count(finding_count, 'finding')} in {stacks}"
-    partly = any(r.cause or r.gaps or r.outcome is Outcome.NOT_SUPPORTED for s in scans for r in s.resources)
-    return f"no drift in {'the compared resources of ' if partly else ''}{stacks}"
+    resources = (resource for scan in scans for resource in scan.resources)
+    if any(item.cause or item.gaps or item.outcome is Outcome.NOT_SUPPORTED for item in resources):
+        return f"no drift in the compared resources of {stacks}"
+    return f"no drift in {stacks}"
 
 
 def _build_row(scan: ScanReport, finding: Finding) -> Sequence[str]:
     values = format_code_span(shorten(format_difference(finding), _MAX_TEXT_LENGTH))
-    difference, identifiers = f": {values}" if values else "", scan.get_identifiers(finding)
-    change = f"{format_code_span(format_path(finding.path))} {finding.kind}{difference}".strip()
-    resource, reason = format_code_span(finding.logical_id), escape_markup(finding.severity.reason)
+    identifiers = scan.get_identifiers(finding)
+    change = f"{format_code_span(format_path(finding.path))} {finding.kind}".strip()
+    if values:
+        change += f": {values}"
+    resource = format_code_span(finding.logical_id)
+    reason = escape_markup(finding.severity.reason)
     for name in filter(None, map(identifiers.get, ("physicalId", "constructPath"))):
         resource += f" ({format_code_span(shorten(name, _MAX_TEXT_LENGTH))})"
     return finding.severity.level.value, _format_stack(scan), resource, change, reason + format_id(finding.id)
@@ -76,12 +83,16 @@ def format_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> list[
     """Return a blank line and a table with the first rows that fit, or nothing without rows."""
     header = map(_format_table_row, (columns, ["---"] * len(columns)))
     body = _truncate_lines(list(map(_format_table_row, rows)), _MAX_TABLE_LENGTH)
-    return ["", *header, *body] if rows else []
+    if not rows:
+        return []
+    return ["", *header, *body]
 
 
 def format_list(heading: str, items: Sequence[str], max_length: int = _MAX_NOTES_LENGTH // 2) -> list[str]:
     """Return a blank line, a heading and the first items that fit, or nothing without items."""
-    return ["", heading, "", *_truncate_lines(items, max_length)] if items else []
+    if not items:
+        return []
+    return ["", heading, "", *_truncate_lines(items, max_length)]
 
 
 def _format_table_row(cells: Sequence[str]) -> str:
@@ -112,13 +123,17 @@ def _format_stack(scan: ScanReport) -> str:
 def _truncate_lines(lines: Sequence[str], max_length: int) -> list[str]:
     """Return the first lines that fit in `max_length` characters, and a note that counts the rest."""
     fit = sum(size <= max_length for size in accumulate(len(line) + 1 for line in lines))
-    omitted_note = [f"\n{len(lines) - fit:,} more are omitted."] if fit < len(lines) else []
-    return [*lines[:fit], *omitted_note]
+    kept = list(lines[:fit])
+    if fit < len(lines):
+        kept.append(f"\n{len(lines) - fit:,} more are omitted.")
+    return kept
 
 
 def escape_markup(text: str) -> str:
     """Wrap text in a code span if it could be interpreted as markup, a link or a mention."""
-    return text if _SAFE_TEXT.fullmatch(text) else format_code_span(text)
+    if _SAFE_TEXT.fullmatch(text):
+        return text
+    return format_code_span(text)
 
 
 def format_code_span(text: str) -> str:
@@ -127,5 +142,6 @@ def format_code_span(text: str) -> str:
         return ""
     escaped = escape_controls(text)
     fence = "`" * (1 + max(map(len, _BACKTICKS.findall(escaped)), default=0))
-    space = " " if "`" in (escaped[0], escaped[-1]) else ""
-    return f"{fence}{space}{escaped}{space}{fence}"
+    if escaped.startswith("`") or escaped.endswith("`"):
+        escaped = f" {escaped} "
+    return f"{fence}{escaped}{fence}"

@@ -11,6 +11,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import Severity
 from driftwarden.reports.display import (
     format_description,
     format_gap,
@@ -76,22 +77,25 @@ def _build_rules(findings: Sequence[Finding]) -> list[dict[str, Any]]:
     first: dict[str, Finding] = {}
     for finding in findings:
         first.setdefault(finding.severity.rule, finding)
-    return [
-        {
-            "id": rule,
-            "shortDescription": _build_message(finding.severity.reason),
-            "defaultConfiguration": {"level": _LEVELS[finding.severity.level]},
-            "properties": {
-                "security-severity": _SCORES[finding.severity.level],
-                "tags": ["security", "drift", *finding.severity.controls][:20],
-            },
-        }
-        for rule, finding in sorted(first.items())
-    ]
+    return [_build_rule(first[rule].severity) for rule in sorted(first)]
+
+
+def _build_rule(severity: Severity) -> dict[str, Any]:
+    return {
+        "id": severity.rule,
+        "shortDescription": _build_message(severity.reason),
+        "defaultConfiguration": {"level": _LEVELS[severity.level]},
+        "properties": {
+            "security-severity": _SCORES[severity.level],
+            "tags": ["security", "drift", *severity.controls][:20],
+        },
+    }
 
 
 def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
-    uri = (scan.state and scan.state.key) or f"{scan.stack}/{scan.region}"
+    uri = f"{scan.stack}/{scan.region}"
+    if scan.state and scan.state.key:
+        uri = scan.state.key
     return {
         "ruleId": finding.severity.rule,
         "level": _LEVELS[finding.severity.level],

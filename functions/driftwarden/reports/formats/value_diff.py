@@ -33,7 +33,8 @@ def format_diff_side(value: Any, other: Any) -> list[DiffLine]:
     lines: list[DiffLine] = []
     for is_changed, group in groupby(_iter_lines(value, other), key=lambda line: line.is_changed):
         run = list(group)
-        if not is_changed and (hidden := len(run) - 2 * _CONTEXT_LINES) > _CONTEXT_LINES:
+        hidden = len(run) - 2 * _CONTEXT_LINES
+        if not is_changed and hidden > _CONTEXT_LINES:
             run[_CONTEXT_LINES:-_CONTEXT_LINES] = [DiffLine(f"... ({hidden:,} unchanged lines)")]
         lines += run
     if len(lines) > _MAX_LINES:
@@ -47,35 +48,43 @@ def _iter_lines(
     is_changed = type(value) is not type(other)
     if isinstance(value, dict) and value:
         brackets = "{}"
-        members = [
-            (f"{dumps(key).decode()}: ", item, ABSENT if is_changed else other.get(key, ABSENT))
-            for key, item in value.items()
-        ]
+        if is_changed:
+            other = {}
+        members = [(f"{dumps(key).decode()}: ", item, other.get(key, ABSENT)) for key, item in value.items()]
     elif isinstance(value, list) and value:
         brackets = "[]"
-        partners = _match_items(value, [] if is_changed else other)
+        if is_changed:
+            other = []
+        partners = _match_items(value, other)
         members = [("", item, partner) for item, partner in zip(value, partners, strict=True)]
     else:
         yield DiffLine(f"{indent}{label}{dumps(value).decode()}{comma}", is_changed or value != other)
         return
     yield DiffLine(f"{indent}{label}{brackets[0]}", is_changed)
     for number, (name, item, partner) in enumerate(members, 1):
-        yield from _iter_lines(item, partner, f"{indent}  ", name, "," if number < len(members) else "")
+        separator = "," if number < len(members) else ""
+        yield from _iter_lines(item, partner, f"{indent}  ", name, separator)
     yield DiffLine(f"{indent}{brackets[1]}{comma}", is_changed)
 
 
 def _match_items(items: list[Any], others: list[Any]) -> list[Any]:
     """Return each item's counterpart: an equal item, else one with the same identifier, else `ABSENT`."""
+    partners: list[Any] = [ABSENT] * len(items)
     if sorted(map(_serialize, items)) == sorted(map(_serialize, others)):
         # Only the order can differ, so the items that moved are the change.
-        return [other if item == other else ABSENT for item, other in zip(items, others, strict=True)]
-    partners: list[Any] = [ABSENT] * len(items)
+        for index, other in enumerate(others):
+            if items[index] == other:
+                partners[index] = other
+        return partners
+
     for get_key in (_serialize, _get_identity):
         candidates: dict[str, deque[Any]] = defaultdict(deque)
         for other in others:
             candidates[get_key(other)].append(other)
         for index, item in enumerate(items):
-            if partners[index] is ABSENT and (matches := candidates.get(get_key(item))):
+            if partners[index] is not ABSENT:
+                continue
+            if matches := candidates.get(get_key(item)):
                 partners[index] = matches.popleft()
         others = [other for unmatched in candidates.values() for other in unmatched]
     return partners

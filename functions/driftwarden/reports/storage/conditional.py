@@ -29,7 +29,11 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
     Raises:
         PublishError: s3:PutObject failed for another reason.
     """
-    condition = {"IfMatch": etag} if etag else {"IfNoneMatch": "*"}
+    if etag:
+        condition = {"IfMatch": etag}
+    else:
+        condition = {"IfNoneMatch": "*"}
+
     retries = _MAX_RETRIES
     while True:
         try:

@@ -128,4 +128,6 @@ def build_stack_path(stack: StackId) -> str:
 def encode_segment(name: str) -> str:
     """Percent-encode a key segment. Letters, digits and `~_-.` are kept, unless the name is only dots."""
     encoded = quote(name, safe="~", errors="replace")
-    return encoded.replace(".", "%2E") if not encoded.strip(".") else encoded
+    if encoded.strip("."):
+        return encoded
+    return encoded.replace(".", "%2E")

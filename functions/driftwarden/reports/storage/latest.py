@@ -26,7 +26,9 @@ def load_latest_report(reports: ReportBucket, stack: StackId) -> ScanReport | No
         PublishError: The report storage could not be read, or the report has a newer version.
     """
     report = reports.load(build_latest_key(stack), ScanReport)
-    return report if report and report.stack_id == stack else None
+    if report and report.stack_id == stack:
+        return report
+    return None
 
 
 def load_report_at(reports: ReportBucket, stack: StackId, finished_at: str) -> ScanReport | None:

@@ -37,4 +37,6 @@ def load_members(bucket: ReportBucket, account: str) -> frozenset[str]:
         )
         return frozenset()
     is_current = datetime.now(UTC) - parse_timestamp(listing.listed_at) < _MAX_AGE
-    return frozenset(listing.accounts if is_current and account in listing.accounts else ())
+    if is_current and account in listing.accounts:
+        return frozenset(listing.accounts)
+    return frozenset()

@@ -41,9 +41,9 @@ class ReportBucket:
         self.clients = clients
         self.region = clients.region
         self.client = clients.retrying_client("s3")
-        self.bucket_params: dict[str, Any] = {"Bucket": name} | (
-            {"ExpectedBucketOwner": owner} if owner else {}
-        )
+        self.bucket_params: dict[str, Any] = {"Bucket": name}
+        if owner:
+            self.bucket_params["ExpectedBucketOwner"] = owner
 
     def store(self, document: ScanReport, page: bytes | None = None) -> ReportLocation:
         """Upload a report under `reports/`, and concurrently its optional HTML `page` under `pages/`.
@@ -56,9 +56,9 @@ class ReportBucket:
         """
         key = build_report_key(document.stack_id, document.finished_at, document.scan_id)
         with ThreadPoolExecutor(1) as pool:
-            page_upload = (
-                pool.submit(self.put, build_html_key(key), page, "text/html; charset=utf-8") if page else None
-            )
+            page_upload = None
+            if page:
+                page_upload = pool.submit(self.put, build_html_key(key), page, "text/html; charset=utf-8")
             self.put(key, document.to_json_bytes())
             if page_upload:
                 page_upload.result()
@@ -78,11 +78,11 @@ class ReportBucket:
 
     def list_stacks(self, prefix: str) -> dict[StackId, datetime]:
         """Return the last-modified time of each stack's object under `prefix`."""
-        return {
-            stack: entry["LastModified"]
-            for entry in self.list_objects(prefix)
-            if (stack := parse_stack_key(entry["Key"], prefix)) is not None
-        }
+        modified = {}
+        for entry in self.list_objects(prefix):
+            if stack := parse_stack_key(entry["Key"], prefix):
+                modified[stack] = entry["LastModified"]
+        return modified
 
     def list_objects(self, prefix: str, start_after: str = "") -> Iterator[dict[str, Any]]:
         """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix, in the order of their keys.
@@ -90,7 +90,9 @@ class ReportBucket:
         Raises:
             PublishError: A request failed.
         """
-        params = self.bucket_params | ({"StartAfter": start_after} if start_after else {})
+        params = dict(self.bucket_params)
+        if start_after:
+            params["StartAfter"] = start_after
         try:
             for page in self.client.get_paginator("list_objects_v2").paginate(**params, Prefix=prefix):
                 yield from page.get("Contents", [])
@@ -113,7 +115,9 @@ class ReportBucket:
 
     def get_body(self, key: str) -> bytes | None:
         """Like `get`, for a caller that needs no ETag."""
-        return stored[0] if (stored := self.get(key)) else None
+        if stored := self.get(key):
+            return stored[0]
+        return None
 
     def load(self, key: str, model: type[M]) -> M | None:
         """Return a parsed object, or None if it is missing, denied, corrupt or outdated.
@@ -122,8 +126,10 @@ class ReportBucket:
             PublishError: s3:GetObject failed, or the object has a newer version (`UnsupportedVersion`).
         """
         body = self.get_body(key)
+        if body is None:
+            return None
         try:
-            return None if body is None else model.parse(body)
+            return model.parse(body)
         except InvalidObjectError as error:
             error.raise_if_newer(self.name, key)
             return None
@@ -148,7 +154,8 @@ class ReportBucket:
         Raises:
             PublishError: A request failed, or the stored object has a newer version.
         """
-        self.put(key, document.keep_unknown_fields(self.load(key, type(document))).to_json_bytes())
+        previous = self.load(key, type(document))
+        self.put(key, document.keep_unknown_fields(previous).to_json_bytes())
 
     def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
         """Wrap an S3 error in a `PublishError` that names the object and what to check."""
