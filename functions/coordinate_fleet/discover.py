@@ -22,12 +22,8 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.fleet.alert_state import locate_alert_state
-from driftwarden.fleet.inventory import (
-    InventoryChanges,
-    MemberAccounts,
-    build_scan_request,
-    refresh_inventory,
-)
+from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
+from driftwarden.fleet.inventory import MemberAccounts, build_scan_request
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.updates import list_updates

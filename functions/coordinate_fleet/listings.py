@@ -24,7 +24,8 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave, refresh_accounts
+from driftwarden.fleet.discovery import refresh_accounts
+from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave
 from driftwarden.fleet.listing import StackListing, list_source_stacks, omit_invalid
 from driftwarden.fleet.marks import read_marks
 from driftwarden.fleet.organization import assume_organization_role, list_member_roles

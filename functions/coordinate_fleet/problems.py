@@ -9,7 +9,8 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import Problem
 from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.inventory import DiscoveryFailure, InventoryChanges
+from driftwarden.fleet.discovery import InventoryChanges
+from driftwarden.fleet.inventory import DiscoveryFailure
 from driftwarden.fleet.report import StackRow
 from driftwarden.notifications.causes import compute_id
 from driftwarden.notifications.delivery import CHAT

@@ -21,7 +21,8 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.store import load_history
-from driftwarden.fleet.inventory import FleetMember, InventoryChanges, StackInventory, interleave
+from driftwarden.fleet.discovery import InventoryChanges
+from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave
 from driftwarden.fleet.marks import list_marked_services
 from driftwarden.fleet.report import StackRow, mark_not_scanned
 from driftwarden.notifications.updates import has_due_updates

@@ -32,7 +32,9 @@ class ChangeEventEnvironment(FunctionEnvironment):
     @property
     def stacks(self) -> set[StackId]:
         """The listed stacks."""
-        return {
-            StackId.from_ref(StackRef.from_qualified_name(name, region), account or self.reports_bucket_owner)
-            for account, region, name in (key.split("/", 2) for key in self.watched)
-        }
+        stacks = set()
+        for key in self.watched:
+            account, region, name = key.split("/", 2)
+            ref = StackRef.from_qualified_name(name, region)
+            stacks.add(StackId.from_ref(ref, account or self.reports_bucket_owner))
+        return stacks

@@ -33,19 +33,19 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     principals = KnownPrincipals(
         deployers=environment.deployers, revert_roles=frozenset(environment.own_roles)
     )
-    scans = [
-        (request.index, scan)
-        for request in build_rescan_requests(messages, indexes, principals, account)
-        for scan in request.build_events(router.get_scan_event(request.index.stack_id) or {})
-    ]
-    # Listed stacks have their own functions, which run concurrently.
-    concurrent = Counter(i.account for i, scan in scans if "fleet" not in scan for _ in scan["touched"])
-    started, errors = 0, []
+    scans = []
+    for request in build_rescan_requests(messages, indexes, principals, account):
+        full_scan = router.get_scan_event(request.index.stack_id) or {}
+        for scan in request.build_events(full_scan):
+            scans.append((request.index, scan))
+    _share_quotas(scans)
+
+    started = 0
+    errors = []
     for index, scan in scans:
-        if "fleet" not in scan and (share := len(scan["touched"]) / concurrent[index.account]) < 1:
-            scan["quotaShare"] = max(share, _MIN_QUOTA_SHARE)
         try:
-            started += _start_scan(index, scan, environment)
+            if _start_scan(index, scan, environment):
+                started += 1
         except AWS_ERRORS as error:
             errors.append(f"{scan['stack']} ({format_aws_error(error)})")
     if errors:
@@ -58,10 +58,30 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
     return response
 
 
+def _share_quotas(scans: list[tuple[ResourceIndex, dict[str, Any]]]) -> None:
+    """Divide each account's API quotas among the scans of its listed stacks, by their number of writes.
+
+    Listed stacks have their own functions, which run concurrently. A fleet's scans wait in a queue.
+    """
+    concurrent = [(index.account, scan) for index, scan in scans if not _is_fleet_scan(scan)]
+    writes = Counter[str]()
+    for account, scan in concurrent:
+        writes[account] += len(scan["touched"])
+    for account, scan in concurrent:
+        share = len(scan["touched"]) / writes[account]
+        if share < 1:
+            scan["quotaShare"] = max(share, _MIN_QUOTA_SHARE)
+
+
+def _is_fleet_scan(scan: Mapping[str, Any]) -> bool:
+    return "fleet" in scan
+
+
 def _start_scan(index: ResourceIndex, scan: Mapping[str, Any], environment: ChangeEventEnvironment) -> bool:
     """Return whether the scan was started, which it is not if its scanner function was deleted."""
-    clients, payload = get_default_clients(), json.dumps(scan)
-    if "fleet" in scan:
+    clients = get_default_clients()
+    payload = json.dumps(scan)
+    if _is_fleet_scan(scan):
         # A message group is processed one message at a time, and some quotas span an account's regions.
         clients.retrying_client("sqs").send_message(
             QueueUrl=_get_queue_url(environment.scan_queue),

@@ -35,8 +35,10 @@ class RescanRequest:
 
     def add(self, write: ResourceWrite) -> None:
         """Keep the latest write of each principal to each resource."""
-        key = (write.logical_id, write.deployer, write.event.person if write.event else "")
-        self.writes[key] = max(write, self.writes.get(key, write), key=lambda item: item.at)
+        person = write.event.person if write.event else ""
+        key = (write.logical_id, write.deployer, person)
+        if key not in self.writes or write.at >= self.writes[key].at:
+            self.writes[key] = write
 
     def build_events(self, full_scan: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         """Yield copies of a full scan's event with at most `MAX_WRITES_PER_SCAN` writes each."""
@@ -81,10 +83,13 @@ def list_regions(messages: Iterable[ChangeMessage], own_account: str) -> dict[st
     regions: dict[str, set[str]] = {}
     for message in messages:
         if isinstance(message, ScanEvent):
-            account, region = message.get_stack_id(own_account).account, message.region
+            account = message.get_stack_id(own_account).account
+            region = message.region
         else:
-            account, region = message["recipientAccountId"], str(message.get("awsRegion"))
-            region = "*" if is_global_source(str(message.get("eventSource"))) else region
+            account = message["recipientAccountId"]
+            region = str(message.get("awsRegion"))
+            if is_global_source(str(message.get("eventSource"))):
+                region = "*"
         regions.setdefault(account, set()).add(region)
     return regions
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
@@ -16,8 +16,14 @@ from runtime.inventory_cache import load_cached_inventory
 
 _MAX_WORKERS: Final = 16
 
-_cache: Final[dict[str, tuple[str, ResourceIndex | None]]] = {}
-"""The ETag and parsed content of indexes by key. Each batch lists the ETags, so no entry is used stale."""
+
+class _CachedIndex(NamedTuple):
+    etag: str
+    content: ResourceIndex | None
+
+
+_cache: Final[dict[str, _CachedIndex]] = {}
+"""The parsed indexes by key. Each batch lists the ETags, so no entry is used stale."""
 
 
 class StackRouter:
@@ -39,7 +45,9 @@ class StackRouter:
         """Return the event for a stack's scanner, or None if it is not watched."""
         if not self._listed.isdisjoint(stack.with_ancestors):
             return {"stack": stack.name, "region": stack.region}
-        return build_scan_request(self._fleets[stack], stack) if stack in self._fleets else None
+        if stack not in self._fleets:
+            return None
+        return build_scan_request(self._fleets[stack], stack)
 
     def load_indexes(self, regions: Mapping[str, Collection[str]]) -> dict[str, list[ResourceIndex]]:
         """Load the indexes of the watched stacks in the given regions, by account. `*` means all regions."""
@@ -49,18 +57,22 @@ class StackRouter:
             return {account: [*filter(None, found)] for account, found in zip(regions, loads, strict=True)}
 
     def _list_indexes(self, account: str, regions: Collection[str]) -> dict[StackId, dict[str, Any]]:
-        return {
-            stack: entry
-            for entry in self._bucket.list_objects(f"{RESOURCE_INDEXES}{account}/")
-            if (stack := parse_stack_key(entry["Key"], RESOURCE_INDEXES))
-            and ("*" in regions or stack.region in regions)
-            and self.get_scan_event(stack)
-        }
+        """Return the S3 listing's entry for the index of each watched stack."""
+        entries = {}
+        for entry in self._bucket.list_objects(f"{RESOURCE_INDEXES}{account}/"):
+            stack = parse_stack_key(entry["Key"], RESOURCE_INDEXES)
+            if not stack or not self.get_scan_event(stack):
+                continue
+            if "*" in regions or stack.region in regions:
+                entries[stack] = entry
+        return entries
 
     def _load_index(self, stack: StackId, entry: Mapping[str, Any]) -> ResourceIndex | None:
-        key, bucket = entry["Key"], self._bucket
-        if key not in _cache or _cache[key][0] != entry["ETag"]:
+        key = entry["Key"]
+        bucket = self._bucket
+        if key not in _cache or _cache[key].etag != entry["ETag"]:
             if (stored := bucket.get(key)) is None:
                 raise PublishError(f"s3://{bucket.name}/{key} is unreadable. Allow s3:GetObject on it.")
-            _cache[key] = stored[1], parse_resource_index(stored[0], stack=stack)
-        return _cache[key][1]
+            body, etag = stored
+            _cache[key] = _CachedIndex(etag, parse_resource_index(body, stack=stack))
+        return _cache[key].content

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import re
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Mapping
@@ -15,7 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, Json, ValidationError, field_
 
 from driftwarden.aws.clients import close_default_connections, get_default_clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, summarize_error
+from driftwarden.core.errors import ConfigurationError, DriftwardenError, get_cause, summarize_error
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
@@ -56,14 +57,16 @@ class RedactingFormatter(LambdaPowertoolsFormatter):
 
     def formatException(self, ei: Any) -> str:
         """Format chained tracebacks, latest first. Third-party error messages are left out."""
-        parts, error, seen = [], ei[1], set()
+        parts = []
+        error = ei[1]
+        seen = set()
         while error is not None and id(error) not in seen:
             seen.add(id(error))
             trace = "".join(traceback.format_tb(error.__traceback__))
             parts.append(
                 f"Traceback (most recent call last):\n{trace}{type(error).__name__}: {summarize_error(error)}"
             )
-            error = error.__cause__ or (None if error.__suppress_context__ else error.__context__)
+            error = get_cause(error)
         return "\ncaused by: ".join(parts)
 
 
@@ -135,11 +138,14 @@ class DeploymentEnvironment(FunctionEnvironment):
         load_report: Callable[[str], StoredReport | None],
     ) -> SenderContext:
         """Return the context of a listed stack or a fleet. See `SenderContext` for the arguments."""
-        optional = {Route.CHAT: settings.chat_topic_arn, Route.URGENT: settings.urgent_topic_arn}
+        topics = {Route.TOPIC: self.alerts_topic_arn}
+        if settings.chat_topic_arn:
+            topics[Route.CHAT] = settings.chat_topic_arn
+        if settings.urgent_topic_arn:
+            topics[Route.URGENT] = settings.urgent_topic_arn
         return SenderContext(
             clients=get_default_clients(),
-            topics={Route.TOPIC: self.alerts_topic_arn}
-            | {route: arn for route, arn in optional.items() if arn},
+            topics=topics,
             owner_prefix=self.owner_topics,
             deployment=self.deployment,
             redactor=redactor,
@@ -194,8 +200,10 @@ def run_with_redaction(work: Callable[[], dict[str, Any]]) -> dict[str, Any]:
 
 
 def _redact_error(error: Exception) -> DriftwardenError:
-    error_class = type(error) if isinstance(error, DriftwardenError) else DriftwardenError
-    return error_class(redactor.sanitize_text(summarize_error(error)))
+    message = redactor.sanitize_text(summarize_error(error))
+    if isinstance(error, DriftwardenError):
+        return type(error)(message)
+    return DriftwardenError(message)
 
 
 def emit_scan_metrics(document: ScanReport, seconds: float, scope: MetricScope) -> None:
@@ -247,11 +255,13 @@ def report_missing_subscriber(outcomes: Iterable[DeliveryOutcome[Any]], deployme
 
 def log_error(error: Exception | str) -> str:
     """Log an error that does not stop the function, and return its redacted message."""
-    text = redactor.sanitize_text(error if isinstance(error, str) else summarize_error(error))
+    if not isinstance(error, str):
+        error = summarize_error(error)
+    text = redactor.sanitize_text(error)
     logger.error("%s", text)
     return text
 
 
 def _sanitize_dimension(text: str) -> str:
     """Restrict a value to printable ASCII, as CloudWatch requires."""
-    return "".join(char if " " <= char <= "~" else "?" for char in text)[:_MAX_DIMENSION_LENGTH]
+    return re.sub(r"[^ -~]", "?", text)[:_MAX_DIMENSION_LENGTH]

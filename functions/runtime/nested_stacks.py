@@ -25,9 +25,11 @@ def find_nested_stacks(store: StackSource, ref: StackRef) -> list[StackRef]:
 
 def list_descendants(store: StackSource, root: StackRef) -> list[StackRef]:
     """Return the stacks nested in `root` at any depth. An unreadable one is listed without its children."""
-    pending, seen = set(find_nested_stacks(store, root)), set[StackRef]()
+    pending = set(find_nested_stacks(store, root))
+    seen = set[StackRef]()
     while pending:
-        seen.add(ref := pending.pop())
+        ref = pending.pop()
+        seen.add(ref)
         with suppress(StateError):
             pending |= set(find_nested_stacks(store, ref)) - seen
     return sorted(seen)

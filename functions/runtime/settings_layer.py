@@ -13,7 +13,8 @@ def read_settings_layer() -> str:
     except ModuleNotFoundError:
         return "{}"
     # CloudFormation does not resolve pseudo parameters in a file.
-    region, account = os.environ.get("AWS_REGION", ""), os.environ.get("REPORTS_BUCKET_OWNER", "")
+    region = os.environ.get("AWS_REGION", "")
+    account = os.environ.get("REPORTS_BUCKET_OWNER", "")
     for name, value in {"Partition": get_partition(region), "Region": region, "AccountId": account}.items():
         text = text.replace(f"${{AWS::{name}}}", value)
     return text

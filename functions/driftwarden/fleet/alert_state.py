@@ -34,16 +34,20 @@ class AlertState(FactRecord):
     def add_accounts(self, inventory: StackInventory, *, is_first_run: bool) -> Self:
         """Return the state with the accounts that are listed for the first time, and their stacks."""
         # A fleet that has lost its state must not take its accounts for new ones.
-        starts_inventory = is_first_run or "accounts" in self.model_fields_set
-        new = {*inventory.listed_accounts, *(m.account for m in inventory.members)} - set(self.accounts)
-        known = set(self.initial_stacks)
-        initial = [
-            path
-            for member in inventory.members
-            if (path := build_stack_path(member.stack_id)) in known
-            or (starts_inventory and member.account in new)
-        ]
-        return self.model_copy(update={"accounts": sorted({*self.accounts, *new}), "initial_stacks": initial})
+        knows_accounts = is_first_run or "accounts" in self.model_fields_set
+        accounts = {member.account for member in inventory.members}
+        accounts.update(inventory.listed_accounts)
+        new_accounts = accounts - set(self.accounts)
+
+        unsent = set(self.initial_stacks)
+        initial = []
+        for member in inventory.members:
+            path = build_stack_path(member.stack_id)
+            if path in unsent or (knows_accounts and member.account in new_accounts):
+                initial.append(path)
+        return self.model_copy(
+            update={"accounts": sorted(accounts.union(self.accounts)), "initial_stacks": initial}
+        )
 
 
 def locate_alert_state(bucket: ReportBucket, fleet: str) -> StoredRecord[AlertState]:
@@ -55,4 +59,5 @@ def locate_alert_state(bucket: ReportBucket, fleet: str) -> StoredRecord[AlertSt
 
 def parse_stack_paths(paths: Iterable[str]) -> set[StackId]:
     """Parse what `build_stack_path` formats, and skip anything else."""
-    return {stack for path in paths if (stack := parse_stack_key(f"{path}.json", ""))}
+    stacks = (parse_stack_key(f"{path}.json", "") for path in paths)
+    return {stack for stack in stacks if stack}

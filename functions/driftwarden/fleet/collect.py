@@ -93,18 +93,31 @@ class StoredResults:
             now: Time of the fleet report.
             max_bytes: Limit for the histories of one account. Its largest ones beyond that are not read.
         """
-        rows, totals = self.select_current(cached), Counter[str]()
-        sizes = {stack: self._entries[stack][0].get("Size", 0) for stack in stacks if stack in self._entries}
-        for stack in sorted(sizes, key=sizes.__getitem__):
-            totals[stack.account] += sizes[stack]
-            if totals[stack.account] > max_bytes:
-                rows[stack] = build_unscanned_row(stack, _TOO_LARGE)
+        rows = self.select_current(cached)
+        for stack in self._find_oversized(stacks, max_bytes):
+            rows[stack] = build_unscanned_row(stack, _TOO_LARGE)
+
         changed = [stack for stack in stacks if stack not in rows]
         rows.update(zip(changed, map_concurrently(self._load_row, changed), strict=True))
         return [_check_age(rows[stack], now) for stack in stacks]
 
     def _get_etags(self, stack: StackId) -> str:
-        return " ".join((_ROW_FORMAT, *(entry["ETag"].strip('"') for entry in self._entries.get(stack, ()))))
+        etags = [entry["ETag"].strip('"') for entry in self._entries.get(stack, ())]
+        return " ".join([_ROW_FORMAT, *etags])
+
+    def _get_history_entry(self, stack: StackId) -> dict[str, Any]:
+        """Return the listing's entry for the history, or for the latest report if there is no history."""
+        return self._entries[stack][0]
+
+    def _find_oversized(self, stacks: Collection[StackId], max_bytes: float) -> Iterator[StackId]:
+        """Yield the largest stacks of each account whose histories exceed `max_bytes` in total."""
+        scanned = [stack for stack in stacks if stack in self._entries]
+        sizes = {stack: self._get_history_entry(stack).get("Size", 0) for stack in scanned}
+        totals = Counter[str]()
+        for stack in sorted(sizes, key=lambda stack: sizes[stack]):
+            totals[stack.account] += sizes[stack]
+            if totals[stack.account] > max_bytes:
+                yield stack
 
     def _load_row(self, stack: StackId) -> StackRow:
         if stack not in self._entries:
@@ -120,12 +133,14 @@ class StoredResults:
     def _load_history(self, stack: StackId) -> FindingHistory:
         """Load the history, and the latest report only if it has something that the history lacks."""
         history = load_history(self._reports, stack).record
-        is_recent = self.modified[stack] - self._entries[stack][0]["LastModified"] <= _PUBLISH_TIME
-        if (history.last_scan and is_recent) or not (report := load_latest_report(self._reports, stack)):
+        is_recent = self.modified[stack] - self._get_history_entry(stack)["LastModified"] <= _PUBLISH_TIME
+        if history.last_scan and is_recent:
             return history
-        return (
-            apply_scan(history, ScanEvidence(report)) if report.finished_at > history.updated_at else history
-        )
+
+        report = load_latest_report(self._reports, stack)
+        if report and report.finished_at > history.updated_at:
+            return apply_scan(history, ScanEvidence(report))
+        return history
 
 
 def load_fleet_rows(
@@ -136,12 +151,13 @@ def load_fleet_rows(
     A large fleet has no memory for two versions of every row. The previous report therefore omits the rows
     that are built again, unless they have unknown fields.
     """
-    previous, results = reports.load(key, FleetReport), StoredResults(reports)
+    previous = reports.load(key, FleetReport)
+    results = StoredResults(reports)
+    cached = []
     if previous:
         outdated = set(stacks).difference(results.select_current(previous.stacks))
-        kept = [row for row in previous.stacks if row.stack_id not in outdated or _has_unknown_fields(row)]
-        previous = previous.model_copy(update={"stacks": kept})
-    cached = previous.stacks if previous else ()
+        cached = [row for row in previous.stacks if row.stack_id not in outdated or _has_unknown_fields(row)]
+        previous = previous.model_copy(update={"stacks": cached})
     return results.collect_rows(stacks, cached, now, MAX_BYTES_PER_ACCOUNT), previous
 
 
@@ -151,8 +167,14 @@ def _has_unknown_fields(row: StackRow) -> bool:
 
 def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
     """Load the stored report of each fleet, by its key. Raises `PublishError` if S3 fails."""
-    keys = (entry["Key"] for entry in reports.list_objects(FLEETS) if entry["Key"].endswith("/latest.json"))
-    return {key: summary for key in keys if (summary := reports.load(key, FleetReport))}
+    summaries = {}
+    for entry in reports.list_objects(FLEETS):
+        key = entry["Key"]
+        if not key.endswith("/latest.json"):
+            continue
+        if summary := reports.load(key, FleetReport):
+            summaries[key] = summary
+    return summaries
 
 
 def _check_age(row: StackRow, now: datetime) -> StackRow:

@@ -40,14 +40,14 @@ class ScanTarget(BaseModel):
     Attributes:
         name: Name of the watched stack or the fleet.
         arn: The Lambda function or state machine that the schedule starts.
-        manual_arn: The alias or state machine that responders may start instead. Release 0.4.0 has none.
+        manual_arn: The alias or state machine that responders may start instead.
         interval_minutes: Longest time between two scheduled scans.
         uses_event_history: Whether attribution or four-eyes approval calls cloudtrail:LookupEvents.
     """
 
     name: str
     arn: str
-    manual_arn: str = ""
+    manual_arn: str
     interval_minutes: int
     uses_event_history: bool = False
 
@@ -100,12 +100,14 @@ class Deployment:
         if self.main.installation is not Installation.CONFIG_FILE:
             return ()
         found = self._describe_dependents(["fleets"])
-        numbers, modulus = [*range(1, INITIAL_SCANNER_STACKS + 1)], INITIAL_SCANNER_STACKS
+        numbers = [*range(1, INITIAL_SCANNER_STACKS + 1)]
+        modulus = INITIAL_SCANNER_STACKS
         # A full group n moves half of its scanners to n + 10, then to n + 20, n + 40 and so on.
         while added := self._describe_dependents(f"scanners-{number}" for number in numbers):
             found += added
             suffixes = (stack.name.rpartition("-")[2] for stack in found)
-            numbers, modulus = [int(suffix) + modulus for suffix in suffixes if suffix.isdigit()], 2 * modulus
+            numbers = [int(suffix) + modulus for suffix in suffixes if suffix.isdigit()]
+            modulus = 2 * modulus
         return tuple(found)
 
     def _describe_dependents(self, suffixes: Iterable[str]) -> list[CloudFormationStack]:

@@ -51,7 +51,8 @@ def _write_stack_page(reports: ReportBucket, directory: Path, row: StackRow) -> 
     # Stack names are untrusted, and repeat across accounts and regions.
     name = re.sub(r"[^A-Za-z0-9-]", "_", row.stack)[:_MAX_NAME_LENGTH]
     path = f"stacks/{name}-{compute_finding_key(row.stack_id)[:12]}.html"
-    history, shown = load_history(reports, row.stack_id).record, set(map(last.get_key, last.findings))
+    history = load_history(reports, row.stack_id).record
+    shown = set(map(last.get_key, last.findings))
     others = [
         (f"{finding.level}: {finding.logical_id}, {finding.description}", history.get_id(finding))
         for finding in history.open_findings

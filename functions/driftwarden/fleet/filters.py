@@ -37,20 +37,22 @@ class StackFilter:
         """Check each id and construct path. `paths` has the construct paths of the stacks' findings by id."""
         for query in self._queries:
             if is_finding_id(query.name):
-                histories = (load_history(bucket, stack).record for stack in self._select(query))
-                complete_id(query.name, {*paths, *(key for item in histories for key in item.findings_by_id)})
-            elif not (self._find(query) or any(contains_construct(query.name, p) for p in paths.values())):
+                known_ids = set(paths)
+                for stack in self._select(query):
+                    known_ids.update(load_history(bucket, stack).record.findings_by_id)
+                complete_id(query.name, known_ids)
+                continue
+            if self._find(query):
+                continue
+            if not any(contains_construct(query.name, path) for path in paths.values()):
                 raise UsageError(query.describe_unknown(self._known))
 
     def matches(self, stack: StackId, finding_id: str, construct_path: str) -> bool:
         """Return whether a finding in one of `stacks` is selected."""
-        return not self._queries or any(
-            finding_id.startswith(query.name)
-            if is_finding_id(query.name)
-            else matches_stack(query.name, stack.ref, [construct_path])
-            for query in self._queries
-            if query.allows(stack)
-        )
+        if not self._queries:
+            return True
+        names = [query.name for query in self._queries if query.allows(stack)]
+        return any(_selects_finding(name, stack, finding_id, construct_path) for name in names)
 
     def _select(self, query: StackQuery) -> list[StackId]:
         if found := self._find(query):
@@ -60,11 +62,18 @@ class StackFilter:
         raise UsageError(query.describe_unknown(self._known))
 
     def _find(self, query: StackQuery) -> list[StackId]:
-        name, is_path = query.name, is_construct_path(query.name)
-        return [
-            stack
-            for stack in filter(query.allows, self._known)
-            if query.matches(stack)
-            or matches_stack(name, stack.ref)
-            or (is_path and has_default_name(stack.name, name))
-        ]
+        return [stack for stack in self._known if _selects_stack(query, stack)]
+
+
+def _selects_finding(name: str, stack: StackId, finding_id: str, construct_path: str) -> bool:
+    if is_finding_id(name):
+        return finding_id.startswith(name)
+    return matches_stack(name, stack.ref, [construct_path])
+
+
+def _selects_stack(query: StackQuery, stack: StackId) -> bool:
+    if not query.allows(stack):
+        return False
+    if query.matches(stack) or matches_stack(query.name, stack.ref):
+        return True
+    return is_construct_path(query.name) and has_default_name(stack.name, query.name)

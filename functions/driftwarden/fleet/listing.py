@@ -23,6 +23,8 @@ from driftwarden.scan.sources import open_source
 from driftwarden.state.source import StackSource
 
 DENIED_REGION: Final = "A service control policy denies cloudformation:ListStacks there."
+WHOLE_SOURCE: Final = ""
+"""Takes the place of the region in a problem that affects all regions."""
 _MAX_CONCURRENT_REGIONS: Final = 8
 _MAX_KEY_BYTES: Final = 512
 
@@ -32,7 +34,7 @@ class StackListing:
     """The stacks that were found.
 
     Attributes:
-        problems: Why there may be more stacks, by region. The region is empty if all are affected.
+        problems: Why there may be more stacks, by region or under `WHOLE_SOURCE`.
         revisions: The revision of each stack, by region and name.
         invalid: Describes the stacks that were left out for their name or region.
     """
@@ -41,6 +43,11 @@ class StackListing:
     problems: Mapping[str, str] = field(default_factory=dict)
     revisions: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     invalid: str = ""
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether no region could be listed."""
+        return WHOLE_SOURCE in self.problems
 
 
 def list_source_stacks(source: StateSource, clients: Clients) -> StackListing:
@@ -80,14 +87,17 @@ def is_valid_ref(ref: StackRef) -> bool:
 def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
     """Keep the stacks that the source selects and that can be scanned. Anyone can name a state file."""
     selected = list(filter(source.includes, listing.refs))
-    refs, invalid = list(filter(is_valid_ref, selected)), list(filterfalse(is_valid_ref, selected))
+    refs = list(filter(is_valid_ref, selected))
+    invalid = list(filterfalse(is_valid_ref, selected))
     regions = {ref.region for ref in refs}
-    text = invalid and (
-        f"{len(invalid):,} stack(s) have an invalid region or name, such as "
-        f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete them, or narrow `include`."
-    )
+    text = ""
+    if invalid:
+        text = (
+            f"{len(invalid):,} stack(s) have an invalid region or name, such as "
+            f"{invalid[0].name[:80]!a} in {invalid[0].region[:40]!a}. Delete them, or narrow `include`."
+        )
     revisions = {region: found for region, found in listing.revisions.items() if region in regions}
-    return replace(listing, refs=refs, revisions=revisions, invalid=text or "")
+    return replace(listing, refs=refs, revisions=revisions, invalid=text)
 
 
 def _list_store(store: StackSource) -> StackListing:
@@ -103,9 +113,13 @@ def _list_region(clients: Clients, region: str) -> StackListing:
     try:
         listing = _list_store(store)
     except DriftwardenError as error:  # Includes the time limit of `clients`.
-        cause = DENIED_REGION if "service control policy" in str(error.__cause__) else error
+        cause = str(error)
+        if "service control policy" in str(error.__cause__):
+            cause = DENIED_REGION
         return StackListing((), {region: f"{cause} To skip a region, {_advise_on_regions()}."})
-    return replace(listing, problems={region: " ".join(store.warnings)} if store.warnings else {})
+    if store.warnings:
+        return replace(listing, problems={region: " ".join(store.warnings)})
+    return listing
 
 
 def _advise_on_regions() -> str:

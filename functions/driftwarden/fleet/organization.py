@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
@@ -49,7 +49,9 @@ def list_member_roles(clients: Clients, parent: str, expected: Collection[str] =
         partition = clients.retrying_client("organizations").meta.partition
         accounts = iter_active_accounts(clients, parent)
         roles = {f"arn:{partition}:iam::{account['Id']}:role/{READER_ROLE_NAME}" for account in accounts}
-    return sorted(roles if roles.issuperset(expected) else roles.union(list_member_roles(clients, parent)))
+    if not roles.issuperset(expected):
+        roles.update(list_member_roles(clients, parent))
+    return sorted(roles)
 
 
 def iter_active_accounts(clients: Clients, parent: str = "") -> Iterator[dict[str, Any]]:
@@ -57,16 +59,21 @@ def iter_active_accounts(clients: Clients, parent: str = "") -> Iterator[dict[st
 
     Requests are sequential, because the whole organization shares a quota of a few per second.
     """
-    is_unit = parent.startswith("ou-")
-    operation, request = (
-        ("list_accounts_for_parent", {"ParentId": parent}) if is_unit else ("list_accounts", {})
-    )
-    for page in clients.get_paginator("organizations", operation).paginate(**request):
-        # The field is optional. An account in an unknown state may be in use.
-        yield from (account for account in page["Accounts"] if account.get("State", "ACTIVE") == "ACTIVE")
-    if is_unit:
-        pages = clients.get_paginator("organizations", "list_organizational_units_for_parent").paginate(
-            **request
-        )
-        for unit in pages.search("OrganizationalUnits[].Id"):
-            yield from iter_active_accounts(clients, unit)
+    if not parent.startswith("ou-"):
+        yield from _select_active(clients.get_paginator("organizations", "list_accounts").paginate())
+        return
+
+    accounts = clients.get_paginator("organizations", "list_accounts_for_parent")
+    yield from _select_active(accounts.paginate(ParentId=parent))
+
+    units = clients.get_paginator("organizations", "list_organizational_units_for_parent")
+    for unit in units.paginate(ParentId=parent).search("OrganizationalUnits[].Id"):
+        yield from iter_active_accounts(clients, unit)
+
+
+def _select_active(pages: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    for page in pages:
+        for account in page["Accounts"]:
+            # The field is optional. An account in an unknown state may be in use.
+            if account.get("State", "ACTIVE") == "ACTIVE":
+                yield account

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.core.model import StackState
 from driftwarden.resources.spec.tags import is_tag_property
@@ -18,10 +20,22 @@ def get_owner_from_tag(state: StackState, key: str) -> str:
     """
     if key in state.tags:
         return state.tags[key]
-    owners = set()
+
+    owners = set(_iter_tag_values(state, key))
+    if len(owners) != 1:
+        return ""
+    (owner,) = owners
+    if any(marker in owner for marker in _PLACEHOLDER_MARKERS):
+        return ""
+    return owner
+
+
+def _iter_tag_values(state: StackState, key: str) -> Iterator[str]:
+    """Yield the tag's value for each resource that has tags, or "" if it lacks this one."""
     for record in state.records.values():
         for name, value in record.properties.items():
-            if is_tag_property(name) and (resource_tags := normalize_tags(value)):
-                owners.add(str(resource_tags[key][0]) if key in resource_tags else "")
-    owner = owners.pop() if len(owners) == 1 else ""
-    return "" if any(marker in owner for marker in _PLACEHOLDER_MARKERS) else owner
+            if not is_tag_property(name):
+                continue
+            if tags := normalize_tags(value):
+                values = tags.get(key, [""])
+                yield str(values[0])

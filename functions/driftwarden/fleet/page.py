@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
@@ -11,7 +11,6 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_age
-from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report import GOOD, LEVELS, FindingRow, FleetReport, StackRow
@@ -43,7 +42,11 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.reports.html_page import render_page
 
-    findings, suppressed = report.list_findings(), report.list_findings(suppressed=True)
+    findings = report.list_findings()
+    suppressed = report.list_findings(suppressed=True)
+    max_members = _MAX_FINDINGS
+    if len(findings) + len(suppressed) > _MAX_FINDINGS:
+        max_members = _MAX_EXAMPLES
     return render_page(
         "fleet.html.j2",
         report=report,
@@ -53,7 +56,7 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
         suppressed_count=len(suppressed),
         suppressed=_group_findings(suppressed),
         max_rows=MAX_ROWS,
-        max_members=_MAX_FINDINGS if len(findings) + len(suppressed) <= _MAX_FINDINGS else _MAX_EXAMPLES,
+        max_members=max_members,
         remove_details=remove_details,
         severities=list(SeverityLevel),
         levels=LEVELS,
@@ -70,19 +73,21 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
 
 def _group_findings(pairs: Sequence[tuple[StackRow, FindingRow]]) -> list[_Group]:
     """Return the groups by severity, and then the largest first."""
-    identical = group_by(pairs, lambda pair: (pair[1].severity, pair[1].summary, pair[1].variant))
-    groups = (
-        _Group(
-            finding=members[0][1],
-            members=members,
-            stacks=len({stack.stack_id for stack, _ in members}),
-            accounts=sorted({stack.account for stack, _ in members}),
-        )
-        for members in identical.values()
-    )
+    identical = defaultdict(list)
+    for stack, finding in pairs:
+        identical[finding.severity, finding.summary, finding.variant].append((stack, finding))
+
+    groups = []
+    for members in identical.values():
+        _, oldest = members[0]
+        stacks = {stack.stack_id for stack, _ in members}
+        accounts = sorted({stack.account for stack, _ in members})
+        groups.append(_Group(finding=oldest, members=members, stacks=len(stacks), accounts=accounts))
     return sorted(groups, key=lambda group: (group.finding.severity.rank, -len(group.members)))
 
 
 def _format_coverage(checked: int | None, resources: int | None) -> str:
     """Format as `48 of 50`. A rounded percentage would show 999 of 1,000 as complete."""
-    return "" if checked is None or resources is None else f"{checked:,} of {resources:,}"
+    if checked is None or resources is None:
+        return ""
+    return f"{checked:,} of {resources:,}"

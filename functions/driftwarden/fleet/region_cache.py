@@ -20,8 +20,9 @@ class RegionCache:
 
     def __init__(self, account: str, name: str) -> None:
         root = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"))  # noqa: PTH111
-        # Emulators reuse account ids.
-        key = "_".join(filter(None, (account, name, os.environ.get("AWS_ENDPOINT_URL"))))
+        key = f"{account}_{name}"
+        if endpoint := os.environ.get("AWS_ENDPOINT_URL"):
+            key += f"_{endpoint}"  # Emulators reuse account ids.
         self.path = Path(os.environ.get(CACHE_ENV_VAR) or root / "driftwarden", quote(key, safe=""))
 
     def load(self) -> str:

@@ -50,7 +50,9 @@ class CloudFormationStack:
         """How a main stack was deployed."""
         if self.is_template:
             return Installation.TEMPLATE
-        return Installation.CONFIG_FILE if self.is_standalone else Installation.CDK_APP
+        if self.is_standalone:
+            return Installation.CONFIG_FILE
+        return Installation.CDK_APP
 
     @property
     def is_standalone(self) -> bool:
@@ -62,27 +64,42 @@ class RegionSearch:
     """One search for the main stack of a deployment."""
 
     def __init__(self, clients: Clients, name: str) -> None:
-        self._clients, self._name = clients, name
+        self._clients = clients
+        self._name = name
         self._cache = RegionCache(clients.account_id, name)
         self._stacks: dict[str, CloudFormationStack] = {}
         self._errors: dict[str, Exception] = {}
 
     def run(self, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
         """Return the region and the stack. For the argument and the errors, see `find_deployment`."""
-        clients, name, cached = self._clients, self._name, self._cache.load()
-        known = {cached} & {clients.region, *clients.list_known_regions("cloudformation")}
-        first = {clients.region, *known}
+        clients = self._clients
+        name = self._name
+        cached = self._cache.load()
+        first = {clients.region}
+        if cached in clients.list_known_regions("cloudformation"):
+            first.add(cached)
         self._search(first, clients.retrying_client)
         if error := self._errors.get(cached):
             raise DeploymentUnavailable(
                 f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
                 f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {self._cache.path}."
             )
+
         is_absent = trusts_absence and cached == NO_REGION and not self._stacks
         if not is_absent and cached not in self._list_complete():
-            self._search(set(list_enabled_regions(clients, fails_fast=True)) - first, clients.probe_client)
+            others = set(list_enabled_regions(clients, fails_fast=True)) - first
+            self._search(others, clients.probe_client)
             if not (self._stacks or self._find_unsearched()):
                 self._cache.store(NO_REGION)
+
+        region = self._select_region()
+        if region != cached:
+            self._cache.store(region)
+        return region, self._stacks[region]
+
+    def _select_region(self) -> str:
+        """Return the only region that has the deployment. Raises if there is none, or several."""
+        name = self._name
         # A failed creation in one region must not hide the deployment in another.
         regions = self._list_complete() or sorted(self._stacks)
         if not regions:
@@ -93,9 +110,7 @@ class RegionSearch:
                 f"There is a deployment {name} in each of {', '.join(regions)}. One that you did not create "
                 f"can hide drift. Delete it, or select one with --deployment {name}@REGION."
             )
-        if regions[0] != cached:
-            self._cache.store(regions[0])
-        return regions[0], self._stacks[regions[0]]
+        return regions[0]
 
     def _list_complete(self) -> list[str]:
         return sorted(region for region, stack in self._stacks.items() if stack.has_buckets)
@@ -119,8 +134,10 @@ class RegionSearch:
         """
         if self._clients.region in self._errors:
             return self._clients.region
-        answered = {r: get_error_code(e) for r, e in self._errors.items() if isinstance(e, ClientError)}
-        return min((r for r, code in answered.items() if code not in NO_REGION_ACCESS_CODES), default="")
+        for region, error in sorted(self._errors.items()):
+            if isinstance(error, ClientError) and get_error_code(error) not in NO_REGION_ACCESS_CODES:
+                return region
+        return ""
 
     def _build_not_found_error(self) -> ConfigurationError:
         errors = self._errors
@@ -130,13 +147,14 @@ class RegionSearch:
                 f"({format_aws_error(errors[region])}). "
                 "Try again, or allow the caller cloudformation:DescribeStacks."
             )
-        failed = sorted(r for r in errors if get_error_code(errors[r]) not in NO_REGION_ACCESS_CODES)
-        return DeploymentNotFound(
-            f"There is no deployment {self._name} in account {self._clients.account_id}"
-            f"{', in the regions that you can access' if errors else ''}. "
-            + (f"The search failed in {', '.join(failed)}. " if failed else "")
-            + "Check the account and --deployment."
-        )
+
+        message = f"There is no deployment {self._name} in account {self._clients.account_id}"
+        if errors:
+            message += ", in the regions that you can access"
+        failed = [region for region in errors if get_error_code(errors[region]) not in NO_REGION_ACCESS_CODES]
+        if failed:
+            message += f". The search failed in {', '.join(sorted(failed))}"
+        return DeploymentNotFound(f"{message}. Check the account and --deployment.")
 
 
 def describe_stack(client: Any, name: str) -> CloudFormationStack | None:

@@ -43,7 +43,8 @@ def list_parents(clients: Clients, account: str, warn: Callable[[str], None]) ->
         GateError: organizations:ListParents failed.
     """
     clients = assume_organization_role("driftwarden-gate-units", warn) or clients
-    parents, child = set[str](), account
+    parents = set[str]()
+    child = account
     try:
         while not child.startswith("r-"):
             child = clients.retrying_client("organizations").list_parents(ChildId=child)["Parents"][0]["Id"]

@@ -34,7 +34,7 @@ def find_stack_scanner(watched: WatchedStacks, stack: StackId) -> StackScanner:
         reasons = " ".join(watched.explain_unwatched(StackQuery.from_stack(stack)))
         raise StackNotWatched(f"{stack.description} is not watched. {reasons}")
     if isinstance(target, StackScanTarget):
-        return StackScanner(target.manual_arn or target.arn, {"stack": stack.name, "region": stack.region})
+        return StackScanner(target.manual_arn, {"stack": stack.name, "region": stack.region})
     return StackScanner(target.scanner_arn, build_scan_request(target.name, stack))
 
 

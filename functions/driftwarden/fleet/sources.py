@@ -83,12 +83,18 @@ class FleetDefinition(SourceSettings):
     @property
     def parents(self) -> list[str]:
         """The ids of the units whose accounts are scanned, or else of the organization, if any."""
-        return self.units or ([self.organization_id] if self.organization_id else [])
+        if self.units:
+            return self.units
+        if self.organization_id:
+            return [self.organization_id]
+        return []
 
     @property
     def kinds(self) -> tuple[SourceKind, ...]:
         """The sources that the fleet covers."""
-        return (self.source,) if self.source else tuple(SourceKind)
+        if self.source:
+            return (self.source,)
+        return tuple(SourceKind)
 
     @property
     def revert_kinds(self) -> tuple[SourceKind, ...]:
@@ -123,18 +129,21 @@ class StateSource:
     owners: tuple[tuple[str, str], ...] = ()
 
     def __str__(self) -> str:
-        bucket = f"bucket {self.state_bucket}" if self.state_bucket else ""
-        parts = (
-            f"fleet {self.fleet}" if self.fleet else "",
-            f"role {self.role_arn}" if self.role_arn else "",
-            "CloudFormation" if self.kind == SourceKind.CLOUDFORMATION else bucket,
-        )
-        return ", ".join(filter(None, parts)) or "the caller's own account"
+        parts = []
+        if self.fleet:
+            parts.append(f"fleet {self.fleet}")
+        if self.role_arn:
+            parts.append(f"role {self.role_arn}")
+        if self.kind == SourceKind.CLOUDFORMATION:
+            parts.append("CloudFormation")
+        elif self.state_bucket:
+            parts.append(f"bucket {self.state_bucket}")
+        return ", ".join(parts) or "the caller's own account"
 
     @property
     def account(self) -> str:
         """The id of the role's account. The source must have a role."""
-        return str(self.role_arn).split(":")[4]
+        return _get_account(str(self.role_arn))
 
     def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
@@ -143,16 +152,17 @@ class StateSource:
     def get_owner(self, name: str) -> str:
         """Return the owner of the first pattern that matches the stack or an ancestor, or ""."""
         lineage = StackRef(name, "").lineage
-        return next(
-            (owner for pattern, owner in self.owners if any(fnmatchcase(n, pattern) for n in lineage)), ""
-        )
+        for pattern, owner in self.owners:
+            if any(fnmatchcase(stack, pattern) for stack in lineage):
+                return owner
+        return ""
 
 
 def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
     name, region = patterns
-    return any(fnmatchcase(stack, name) for stack in ref.lineage) and (
-        not ref.region or fnmatchcase(ref.region, region)
-    )
+    if ref.region and not fnmatchcase(ref.region, region):
+        return False
+    return any(fnmatchcase(stack, name) for stack in ref.lineage)
 
 
 def build_fleet_sources(fleet: Mapping[str, Any], list_roles: RoleLister = lambda _: ()) -> list[StateSource]:
@@ -166,19 +176,36 @@ def build_fleet_sources(fleet: Mapping[str, Any], list_roles: RoleLister = lambd
         pydantic.ValidationError: The table is invalid.
     """
     table = FleetDefinition.model_validate(fleet)
-    named = {role.split(":")[4] for role in table.role_arns}
-    members = {role for parent in table.parents for role in list_roles(parent)}
-    roles = [*table.role_arns, *sorted(role for role in members if role.split(":")[4] not in named)]
-    return [
-        StateSource(
+    member_roles = {role for parent in table.parents for role in list_roles(parent)}
+    owners = list(table.owners.items())
+    if table.owner:
+        owners.append(("*", table.owner))
+
+    sources = []
+    for role_arn, kind in product(_select_roles(table, member_roles), table.kinds):
+        source = StateSource(
             kind=kind,
-            is_required=table.source is not None and role_arn not in members,
+            is_required=table.source is not None and role_arn not in member_roles,
             fleet=table.name,
             role_arn=role_arn,
             state_bucket=table.state_bucket,
             state_prefix=table.state_prefix,
             include=tuple(product(table.include, table.regions)),
-            owners=(*table.owners.items(), *([("*", table.owner)] if table.owner else [])),
+            owners=tuple(owners),
         )
-        for role_arn, kind in product(roles if table.is_remote else [None], table.kinds)
-    ]
+        sources.append(source)
+    return sources
+
+
+def _select_roles(table: FleetDefinition, member_roles: set[str]) -> list[str | None]:
+    """Return the roles to assume. None stands for the caller's own credentials."""
+    if not table.is_remote:
+        return [None]
+    # A role that the table names replaces the organization's role in that account.
+    named_accounts = {_get_account(role) for role in table.role_arns}
+    others = sorted(role for role in member_roles if _get_account(role) not in named_accounts)
+    return [*table.role_arns, *others]
+
+
+def _get_account(role_arn: str) -> str:
+    return role_arn.split(":")[4]

@@ -15,7 +15,7 @@ from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
 from driftwarden.findings.rules import IGNORE_EFFECT, RuleRecord
 from driftwarden.fleet.collect import StoredResults, load_summaries
 from driftwarden.fleet.deployment import Deployment, FleetScanTarget, StackScanTarget, has_own_name
-from driftwarden.fleet.listing import StackListing, list_source_stacks
+from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks
 from driftwarden.fleet.report import (
     DESTROYED_RETENTION,
     FleetReport,
@@ -49,28 +49,58 @@ def load_status(reports: ReportBucket, deployment: Deployment | None, now: datet
     Raises:
         PublishError: The report storage could not be read.
     """
-    status, summaries, results = EstateStatus(), load_summaries(reports), StoredResults(reports)
+    status = EstateStatus()
+    summaries = load_summaries(reports)
+    results = StoredResults(reports)
     if deployment:
         fleets = {build_fleet_key(f.name, "latest.json"): f for f in deployment.list_targets(FleetScanTarget)}
         summaries = {key: summary for key, summary in summaries.items() if key in fleets}
         status.unreadable += _find_stopped_fleets(fleets, summaries, now)
+
+    exclusions = {item.scope: item for summary in summaries.values() for item in summary.exclusions}
+    status.exclusions += exclusions.values()
     cached = [row for summary in summaries.values() for row in summary.stacks]
-    listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)} if deployment else set()
-    status.exclusions += {e.scope: e for summary in summaries.values() for e in summary.exclusions}.values()
-    nested = (stack for stack in results.modified if not listed.isdisjoint(stack.with_ancestors))
-    watched = listed.union(nested, (row.stack_id for row in cached))
-    excluded = {s for s in results.modified.keys() - watched if find_exclusion(status.exclusions, s)}
-    # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
-    recent = (s for s, at in results.modified.items() if not deployment or now - at < DESTROYED_RETENTION)
-    # An unreadable history keeps its problem, because it may have open findings.
-    status.rows = [
-        mark_excluded(row) if row.stack_id in excluded and row.updated_at else row
-        for row in results.collect_rows(watched.union(excluded, recent), cached, now)
-    ]
+    status.rows = _load_rows(results, cached, status.exclusions, deployment, now)
+
+    # Several fleets can report the same item.
     status.unreadable += dict.fromkeys(item for summary in summaries.values() for item in summary.unreadable)
     status.unwatched += dict.fromkeys(item for summary in summaries.values() for item in summary.unwatched)
     status.warnings += dict.fromkeys(text for summary in summaries.values() for text in summary.warnings)
     return status
+
+
+def _load_rows(
+    results: StoredResults,
+    cached: list[StackRow],
+    exclusions: list[Exclusion],
+    deployment: Deployment | None,
+    now: datetime,
+) -> list[StackRow]:
+    """Return a row for each watched or excluded stack, and for any other stack with a recent result."""
+    listed = set()
+    if deployment:
+        listed = {target.stack_id for target in deployment.list_targets(StackScanTarget)}
+    watched = listed | {row.stack_id for row in cached}
+
+    excluded = set()
+    recent = set()
+    for stack, modified_at in results.modified.items():
+        if stack in watched or listed.intersection(stack.with_ancestors):
+            watched.add(stack)
+        elif find_exclusion(exclusions, stack):
+            excluded.add(stack)
+        elif not deployment or now - modified_at < DESTROYED_RETENTION:
+            # Results outlive their stacks, and no summary caches those of a stack that is no longer watched.
+            recent.add(stack)
+
+    rows = []
+    for row in results.collect_rows(watched | excluded | recent, cached, now):
+        # An unreadable history keeps its problem, because it may have open findings.
+        if row.stack_id in excluded and row.updated_at:
+            rows.append(mark_excluded(row))
+        else:
+            rows.append(row)
+    return rows
 
 
 def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[str]:
@@ -82,11 +112,14 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
     rows = [row for row in status.rows if not (row.destroyed_at or row.is_excluded)]
     if not rows or status.unreadable or any(row.problem for row in rows):
         return
-    used, oldest = {key for row in rows for key in row.used_rules}, min(row.scanned_at for row in rows)
+    used = {key for row in rows for key in row.used_rules}
+    oldest = min(row.scanned_at for row in rows)
     keys = (entry["Key"] for entry in reports.list_objects(RULE_RECORDS))
     records = map_concurrently(lambda key: reports.load(key, RuleRecord), keys)
     for record in filter(None, records):
-        for key, text in record.rules.items() if record.changed_at <= oldest else ():
+        if record.changed_at > oldest:
+            continue
+        for key, text in record.rules.items():
             if text.startswith(IGNORE_EFFECT) and key not in used:
                 yield f"a rule in {record.uri} matches nothing in any watched stack: {text}"
 
@@ -95,10 +128,14 @@ def _find_stopped_fleets(
     fleets: Mapping[str, FleetScanTarget], summaries: Mapping[str, FleetReport], now: datetime
 ) -> Iterator[UnreadableSource]:
     for key, fleet in fleets.items():
-        last = summaries[key].generated_at if key in summaries else ""
-        if not last or now - parse_timestamp(last) > 2 * timedelta(minutes=fleet.interval_minutes):
-            reason = f"No run has finished{last and f' since {last}'}, so stacks may be missing or outdated."
-            yield UnreadableSource(source=f"fleet {fleet.name}", reason=reason)
+        problem = "No run has finished"
+        if key in summaries:
+            last_run = summaries[key].generated_at
+            if now - parse_timestamp(last_run) <= 2 * timedelta(minutes=fleet.interval_minutes):
+                continue
+            problem += f" since {last_run}"
+        reason = f"{problem}, so stacks may be missing or outdated."
+        yield UnreadableSource(source=f"fleet {fleet.name}", reason=reason)
 
 
 def check_account(
@@ -115,29 +152,55 @@ def check_account(
     """
     account = clients.account_id
     local = [row for row in status.rows if row.account == account and not row.destroyed_at]
-    regions = ["*"] if "all" in regions else sorted({*regions, *(row.region for row in local)})
-    sources = {state, *map(_get_region_source, regions), *filter(None, map(_get_row_source, local))}
+    if "all" in regions:
+        regions = ["*"]
+    else:
+        regions = sorted({row.region for row in local}.union(regions))
+
+    sources = {state}
+    sources.update(_get_region_source(region) for region in regions)
+    for row in local:
+        if source := _get_row_source(row):
+            sources.add(source)
     listings = {source: _list_stacks(source, clients) for source in sorted(sources, key=repr)}
-    watched = {row.stack_id.ref for row in local}
-    status.unwatched += (
-        UnwatchedItem(kind="stack", account=account, name=ref.name, region=ref.region, source=ref.source)
-        for ref in sorted({ref for listing in listings.values() for ref in listing.refs})
-        if watched.isdisjoint(replace(ref, name=name) for name in ref.lineage)
-        and not has_own_name(ref, deployment)
-        and not find_exclusion(status.exclusions, StackId.from_ref(ref, account))
-    )
+
     errors = dict.fromkeys(error for listing in listings.values() for error in listing.problems.values())
-    status.unreadable += (
-        UnreadableSource(source=f"the stacks of account {account}", reason=e) for e in errors
-    )
+    for error in errors:
+        status.unreadable.append(UnreadableSource(source=f"the stacks of account {account}", reason=error))
     places = ", ".join(regions).replace("*", "all regions")
-    status.unwatched_scope = f"{'part of ' if errors else ''}account {account} ({places})"
+    status.unwatched_scope = f"account {account} ({places})"
+    if errors:
+        status.unwatched_scope = f"part of {status.unwatched_scope}"
+
+    for ref in _find_unscanned(listings, local):
+        is_excluded = find_exclusion(status.exclusions, StackId.from_ref(ref, account))
+        if not is_excluded and not has_own_name(ref, deployment):
+            status.unwatched.append(
+                UnwatchedItem(
+                    kind="stack", account=account, name=ref.name, region=ref.region, source=ref.source
+                )
+            )
+    _mark_destroyed(status, listings, local)
+
+
+def _find_unscanned(listings: Mapping[StateSource, StackListing], rows: list[StackRow]) -> Iterator[StackRef]:
+    """Yield the listed stacks that have no row, and no ancestor with one."""
+    scanned = {row.stack_id.ref for row in rows}
+    existing = {ref for listing in listings.values() for ref in listing.refs}
+    for ref in sorted(existing):
+        if scanned.isdisjoint(replace(ref, name=name) for name in ref.lineage):
+            yield ref
+
+
+def _mark_destroyed(
+    status: EstateStatus, listings: Mapping[StateSource, StackListing], rows: list[StackRow]
+) -> None:
+    """Mark those of `rows` that a complete listing lacks."""
     existing = {source: set(listing.refs) for source, listing in listings.items() if not listing.problems}
-    destroyed = {row.stack_id for row in local if _is_destroyed(row, existing)}
-    status.rows = [
-        row.model_copy(update={"destroyed_at": row.scanned_at}) if row.stack_id in destroyed else row
-        for row in status.rows
-    ]
+    destroyed = {row.stack_id for row in rows if _is_destroyed(row, existing)}
+    for index, row in enumerate(status.rows):
+        if row.stack_id in destroyed:
+            status.rows[index] = row.model_copy(update={"destroyed_at": row.scanned_at})
 
 
 def _is_destroyed(row: StackRow, existing: Mapping[StateSource, set[StackRef]]) -> bool:
@@ -157,11 +220,13 @@ def _get_row_source(row: StackRow) -> StateSource | None:
         return _get_region_source(row.region)
     bucket, _, key = row.state_uri.removeprefix("s3://").partition("/")
     prefix, found, _ = key.rpartition(f"/{row.stack}/")
-    return StateSource(state_bucket=bucket, state_prefix=prefix, include=()) if found else None
+    if not found:
+        return None
+    return StateSource(state_bucket=bucket, state_prefix=prefix, include=())
 
 
 def _list_stacks(source: StateSource, clients: Clients) -> StackListing:
     try:
         return list_source_stacks(source, clients)
     except DriftwardenError as error:
-        return StackListing((), {"": str(error)})
+        return StackListing((), {WHOLE_SOURCE: str(error)})

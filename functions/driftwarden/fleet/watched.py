@@ -27,7 +27,9 @@ class WatchedStacks:
     def __init__(self, reports: ReportBucket, deployment: Deployment | None) -> None:
         self.reports = reports
         self.deployment = deployment
-        self.listed = {t.stack_id: t for t in deployment.list_targets(StackScanTarget)} if deployment else {}
+        self.listed: dict[StackId, StackScanTarget] = {}
+        if deployment:
+            self.listed = {target.stack_id: target for target in deployment.list_targets(StackScanTarget)}
 
     @cached_property
     def fleets(self) -> dict[str, FleetScanTarget]:
@@ -36,7 +38,8 @@ class WatchedStacks:
             return {fleet.name: fleet for fleet in self.deployment.list_targets(FleetScanTarget)}
         names = (entry["Key"].split("/")[1] for entry in self.reports.list_objects(FLEETS))
         return {
-            name: FleetScanTarget(name=name, arn="", scanner_arn="", interval_minutes=0) for name in names
+            name: FleetScanTarget(name=name, arn="", manual_arn="", scanner_arn="", interval_minutes=0)
+            for name in names
         }
 
     @cached_property
@@ -47,13 +50,18 @@ class WatchedStacks:
     @cached_property
     def discovered(self) -> dict[StackId, FleetScanTarget]:
         """The fleet of each discovered stack."""
-        inventories = filter(None, self.inventories.values())
-        return {member.stack_id: self.fleets[i.fleet] for i in inventories for member in i.members}
+        fleets = {}
+        for inventory in filter(None, self.inventories.values()):
+            for member in inventory.members:
+                fleets[member.stack_id] = self.fleets[inventory.fleet]
+        return fleets
 
     def find_target(self, stack: StackId) -> StackScanTarget | FleetScanTarget | None:
         """Return the scanner of the stack or of its nearest listed ancestor, or else its fleet."""
-        listed = map(self.listed.get, stack.with_ancestors)
-        return next(filter(None, listed), None) or self.discovered.get(stack)
+        for candidate in stack.with_ancestors:
+            if candidate in self.listed:
+                return self.listed[candidate]
+        return self.discovered.get(stack)
 
     def format_command(self, *arguments: str) -> str:
         """Return a CLI command line that addresses the deployment."""
@@ -63,10 +71,12 @@ class WatchedStacks:
 
     def build_unknown_error(self, query: StackQuery) -> StackNotWatched:
         """Return the error for a query that matches no watched stack. It says why, and suggests a name."""
-        reasons = () if is_finding_id(query.name) else self.explain_unwatched(query)
         known = {*self.listed, *self.discovered, *self.reports.list_stacks(HISTORIES)}
         others = [stack for stack in known if not query.matches(stack)]
-        return StackNotWatched(" ".join([query.describe_unknown(others), *reasons]))
+        sentences = [query.describe_unknown(others)]
+        if not is_finding_id(query.name):
+            sentences.extend(self.explain_unwatched(query))
+        return StackNotWatched(" ".join(sentences))
 
     def explain_unwatched(self, query: StackQuery) -> Iterator[str]:
         """Yield sentences that say why no stack of this name is watched, and what to do."""
@@ -88,7 +98,8 @@ class WatchedStacks:
 
 def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
     """Return why the fleet skips such a stack, or "" if it may select it."""
-    fleet, lineage = FleetDefinition.model_validate(inventory.selection), StackRef(query.name, "").lineage
+    fleet = FleetDefinition.model_validate(inventory.selection)
+    lineage = StackRef(query.name, "").lineage
 
     def matches(values: Sequence[str], patterns: Sequence[str]) -> bool:
         return not any(values) or any(fnmatchcase(value, glob) for value in values for glob in patterns)
@@ -111,7 +122,10 @@ def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
 
 def _explain_missing(inventory: StackInventory, query: StackQuery) -> Iterator[str]:
     regions = FleetDefinition.model_validate(inventory.selection).regions
-    places = "all enabled regions" if "*" in regions else f"only {', '.join(regions)}"
+    if "*" in regions:
+        places = "all enabled regions"
+    else:
+        places = f"only {', '.join(regions)}"
     yield (
         f"Fleet {inventory.fleet} did not find it at {inventory.listed_at}. "
         f"It searches {places} of {len(inventory.listed_accounts):,} account(s)."

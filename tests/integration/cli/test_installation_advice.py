@@ -55,7 +55,7 @@ def test_user_of_the_template_gets_no_foreign_advice(
 ) -> None:
     topic = account.client("sns").create_topic(Name="silent")["TopicArn"]
     fleet = FleetScanTarget(
-        name="all", arn="machine", scanner_arn="scanner", interval_minutes=60
+        name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=60
     ).model_dump_json()
     outputs = OUTPUTS | {"AlertsTopicArn": topic, "AlarmsTopicArn": topic, "FleetScanTarget1": fleet}
     resources: Any = {

@@ -42,6 +42,7 @@ def run(
     target = StackScanTarget(
         name="Shop",
         arn="scanner",
+        manual_arn="scanner",
         interval_minutes=60,
         account=STACK.account,
         region=REGION,

@@ -53,6 +53,7 @@ def test_doctor_checks_stacks_instead_of_a_bucket(
         name=name,
         source=SourceKind.CLOUDFORMATION,
         arn="scanner",
+        manual_arn="scanner",
         interval_minutes=60,
         account=ACCOUNT,
         region=REGION,

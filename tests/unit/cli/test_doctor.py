@@ -42,6 +42,7 @@ def deploy() -> None:
     target = StackScanTarget(
         name="Shop",
         arn=SCANNER,
+        manual_arn=SCANNER,
         interval_minutes=60,
         account=ACCOUNT,
         region=REGION,
@@ -283,7 +284,9 @@ def test_lists_unwatched_stacks_of_both_sources(run: CliRunner) -> None:
 def test_excluded_stack_is_no_warning(run: CliRunner) -> None:
     deploy()
     put_state("Preview", {})
-    target = FleetScanTarget(name="all", arn="machine", scanner_arn="scanner", interval_minutes=60)
+    target = FleetScanTarget(
+        name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=60
+    )
     create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
     member = FleetMember(account=ACCOUNT, region=REGION, stack="Preview", role_arn="", state_prefix="cdkd")
     inventory = StackInventory(fleet="all", members=[], excluded=[member])
@@ -294,7 +297,9 @@ def test_excluded_stack_is_no_warning(run: CliRunner) -> None:
 @pytest.mark.parametrize("problem", ["", "CloudTrail lookup failed"])
 def test_fleet_stack_is_expected_daily_and_unreadable_history_is_named(run: CliRunner, problem: str) -> None:
     deploy()
-    target = FleetScanTarget(name="all", arn="machine", scanner_arn="scanner", interval_minutes=60)
+    target = FleetScanTarget(
+        name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=60
+    )
     create_stack("Driftwarden-fleets", FleetScanTarget1=target.model_dump_json())
     member = FleetMember(account=ACCOUNT, region=REGION, stack="Cart", role_arn="", state_prefix="cdkd")
     marks = RegionMarks(account=ACCOUNT, region=REGION, read_until="2026-03-01T00:00:00Z", problem=problem)

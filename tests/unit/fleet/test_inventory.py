@@ -16,12 +16,8 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.findings.facts import Problem
 from driftwarden.fleet.alert_state import AlertState
-from driftwarden.fleet.inventory import (
-    InventoryChanges,
-    MemberAccounts,
-    StackInventory,
-    refresh_inventory,
-)
+from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
+from driftwarden.fleet.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.listing import StackListing, list_source_stacks
 from driftwarden.fleet.sources import StateSource, build_fleet_sources
 from driftwarden.notifications.causes import Route

@@ -31,10 +31,13 @@ from tests.support.memory.watched_stack import HISTORY, WatchedStack
 
 __all__ = ["fleet", "new_fleet"]
 
-FLEET = FleetScanTarget(name="all", arn="machine", scanner_arn="scanner", interval_minutes=75)
+FLEET = FleetScanTarget(
+    name="all", arn="machine", manual_arn="machine", scanner_arn="scanner", interval_minutes=75
+)
 LISTED = StackScanTarget(
     name="Shop",
     arn="scanner",
+    manual_arn="scanner",
     interval_minutes=114,
     account=ACCOUNT,
     region="us-east-1",

@@ -165,7 +165,7 @@ def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
 def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
     """Run the fleet's state machine to completion and return its start time."""
     started = deployment.clients.single_attempt_client("stepfunctions").start_execution(
-        stateMachineArn=fleet.manual_arn or fleet.arn, input="{}"
+        stateMachineArn=fleet.manual_arn, input="{}"
     )
     client, arn = deployment.clients.retrying_client("stepfunctions"), started["executionArn"]
     while (status := client.describe_execution(executionArn=arn)["status"]) == "RUNNING":

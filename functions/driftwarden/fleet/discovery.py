@@ -1,0 +1,265 @@
+"""Compares the stacks that a run has listed with the fleet's previous inventory.
+
+A missing stack counts as destroyed only if its region could be listed. For example, the stacks of an account
+stay in the inventory while its reader role cannot be assumed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from itertools import chain
+from typing import Any, Final
+
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.fleet.inventory import (
+    NEW_ACCOUNT_SUFFIX,
+    REGION_SEPARATOR,
+    DiscoveryFailure,
+    FleetMember,
+    MemberAccounts,
+    StackInventory,
+)
+from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, is_valid_ref
+from driftwarden.fleet.sources import StateSource
+
+_ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
+"""Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InventoryChanges:
+    """A new inventory and its differences from the previous one.
+
+    `discovered` lists the stacks to scan. `destroyed` lists the removed stacks that the configuration still
+    selects; one last scan closes their findings. `unselected` lists the other removed stacks.
+    """
+
+    inventory: StackInventory
+    discovered: tuple[FleetMember, ...]
+    new: tuple[StackId, ...]
+    unselected: tuple[StackId, ...]
+    destroyed: tuple[FleetMember, ...] = ()
+
+
+def refresh_accounts(
+    parents: Iterable[str],
+    list_roles: Callable[[str, list[str]], list[str]],
+    previous: MemberAccounts,
+    now: datetime,
+    redact: Callable[[str], str],
+) -> MemberAccounts:
+    """List the accounts of each organization or unit. `list_roles` also gets its previous roles."""
+    roles = {parent: previous.get_roles(parent) for parent in parents}
+    failures = []
+    for parent, expected in roles.items():
+        try:
+            roles[parent] = list_roles(parent, expected)
+        except DriftwardenError as error:
+            failures.append(DiscoveryFailure(source=f"the accounts of {parent}", reason=redact(str(error))))
+    added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
+    added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
+    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}
+    return MemberAccounts(roles=roles, added_at=recent, failures=failures)
+
+
+def refresh_inventory(
+    listings: Mapping[StateSource, StackListing],
+    previous: StackInventory,
+    accounts: MemberAccounts,
+    now: str = "",
+) -> InventoryChanges:
+    """Compare the listed stacks with the previous inventory.
+
+    Args:
+        listings: The stacks of each state source, with redacted problems. Each source has a role ARN.
+        previous: Inventory of the previous run. Its stacks are retained where there is a problem.
+        accounts: The organization's accounts.
+        now: The `appeared_at` of a stack that the previous run would have listed. After an outage,
+            that time is the start of the outage.
+    """
+    builder = _MemberBuilder(previous, now)
+    members, stack_failures = _collect_members(listings, builder)
+    failures = [*accounts.failures, *_list_gaps(listings, previous, accounts), *stack_failures]
+    retained, destroyed = _split_missing_members(listings, previous, members, now)
+
+    current = set(members)
+    current.update(member.stack_id for member in (*retained, *destroyed))
+    inventory = StackInventory(
+        fleet=previous.fleet,
+        accounts=accounts,
+        members=[*members.values(), *retained],
+        gaps=failures,
+        listed_accounts=_list_readable_accounts(listings),
+    )
+    return InventoryChanges(
+        inventory=inventory.keep_unknown_fields(previous),
+        discovered=tuple(members.values()),
+        new=tuple(sorted(members.keys() - builder.known.keys())),
+        unselected=tuple(sorted({member.stack_id for member in previous.members} - current)),
+        destroyed=tuple(destroyed),
+    )
+
+
+class _MemberBuilder:
+    """Builds the member for a listed stack, with the times that earlier runs recorded."""
+
+    def __init__(self, previous: StackInventory, now: str) -> None:
+        self.known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
+        self._now = now
+        self._listed_accounts = set(previous.listed_accounts)
+        self._gaps = {gap.source for gap in previous.gaps}
+        self._outage_starts: dict[object, str] = {}
+        for member in previous.members:
+            if member.is_unlisted:
+                self._outage_starts[member.source_key, member.region] = member.unlisted_since
+
+    def build(self, source: StateSource, ref: StackRef, listing: StackListing) -> FleetMember:
+        if previous := self.known.get(StackId.from_ref(ref, source.account)):
+            due_since = previous.due_since
+            appeared_at = previous.appeared_at
+        else:
+            due_since = ""
+            appeared_at = self._estimate_creation_time(source, ref.region)
+        return FleetMember(
+            account=source.account,
+            region=ref.region,
+            stack=ref.name,
+            source=ref.source,
+            role_arn=source.role_arn or "",
+            state_bucket=source.state_bucket,
+            state_prefix=source.state_prefix,
+            owner=source.get_owner(ref.name),
+            revision=listing.revisions.get(ref.region, {}).get(ref.name, ""),
+            due_since=due_since,
+            appeared_at=appeared_at,
+        )
+
+    def _estimate_creation_time(self, source: StateSource, region: str) -> str:
+        """Return when a new stack appeared, or "" if it may be older than the watch of its region."""
+        if not self._now:
+            return ""
+        if source.account in self._listed_accounts and _describe_region(source, region) not in self._gaps:
+            return self._now
+        return self._outage_starts.get((_get_source_key(source), region), "")
+
+
+def _collect_members(
+    listings: Mapping[StateSource, StackListing], builder: _MemberBuilder
+) -> tuple[dict[StackId, FleetMember], list[DiscoveryFailure]]:
+    """Return the listed stacks that can be scanned, and a failure for each of the others."""
+    members: dict[StackId, FleetMember] = {}
+    failures = []
+    for source, listing in listings.items():
+        if listing.invalid:
+            failures.append(DiscoveryFailure(source=f"{source}, invalid names", reason=listing.invalid))
+        for ref in filter(source.includes, listing.refs):
+            member = builder.build(source, ref, listing)
+            if not ref.region:
+                failures.append(_build_missing_region_failure(source, ref))
+            elif member.stack_id in members:
+                failures.append(_build_duplicate_failure(members[member.stack_id], member))
+            else:
+                members[member.stack_id] = member
+    return members, failures
+
+
+def _split_missing_members(
+    listings: Mapping[StateSource, StackListing],
+    previous: StackInventory,
+    listed: Mapping[StackId, FleetMember],
+    now: str,
+) -> tuple[list[FleetMember], list[FleetMember]]:
+    """Return the known stacks that could not be listed, and those that were destroyed."""
+    sources = {_get_source_key(source): source for source in listings}
+
+    def is_missing(member: FleetMember) -> bool:
+        return member.stack_id not in listed and member.source_key in sources
+
+    retained = []
+    destroyed = list(filter(is_missing, previous.destroyed))
+    for member in filter(is_missing, previous.members):
+        source = sources[member.source_key]
+        listing = listings[source]
+        if listing.has_failed or member.region in listing.problems:
+            retained.append(_mark_unlisted(member, now))
+        elif source.includes(member.stack_id.ref) and is_valid_ref(member.stack_id.ref):
+            destroyed.append(member.model_copy(update={"due_since": ""}))
+    return retained, destroyed
+
+
+def _mark_unlisted(member: FleetMember, now: str) -> FleetMember:
+    since = member.unlisted_since if member.is_unlisted else now
+    return member.model_copy(update={"is_unlisted": True, "unlisted_since": since})
+
+
+def _list_gaps(
+    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
+) -> list[DiscoveryFailure]:
+    """Return one gap per unreadable source or region. A role that fails for both sources is one gap."""
+    gaps: dict[tuple[str | None, str, str], DiscoveryFailure] = {}
+    by_source: Mapping[Any, list[FleetMember]] = group_by(previous.members, lambda member: member.source_key)
+    for source, listing in listings.items():
+        members = by_source.get(_get_source_key(source), ())
+        for region, reason in listing.problems.items():
+            stacks = sum(region in (WHOLE_SOURCE, member.region) for member in members)
+            key = (source.role_arn, region, reason)
+            if key in gaps:
+                stacks += gaps[key].stacks
+            name = _describe_gap(source, region, accounts)
+            gaps[key] = DiscoveryFailure(source=name, reason=reason, stacks=stacks)
+    return [*gaps.values(), *_retain_regional_gaps(listings, previous)]
+
+
+def _retain_regional_gaps(
+    listings: Mapping[StateSource, StackListing], previous: StackInventory
+) -> Iterator[DiscoveryFailure]:
+    """Keep the denied regions of an unreadable source, so that they do not alert again when it recovers."""
+    unreadable = {str(source) for source, listing in listings.items() if listing.has_failed}
+    for gap in previous.gaps:
+        source, has_region, _ = gap.source.partition(REGION_SEPARATOR)
+        if has_region and source in unreadable:
+            yield gap
+
+
+def _describe_gap(source: StateSource, region: str, accounts: MemberAccounts) -> str:
+    if region != WHOLE_SOURCE:
+        return _describe_region(source, region)
+    if source.role_arn in accounts.added_at:
+        return f"{source}{NEW_ACCOUNT_SUFFIX}"
+    return str(source)
+
+
+def _describe_region(source: StateSource, region: str) -> str:
+    return f"{source}{REGION_SEPARATOR}{region}"
+
+
+def _list_readable_accounts(listings: Mapping[StateSource, StackListing]) -> list[str]:
+    roles = {source.role_arn for source in listings}
+    roles -= {source.role_arn for source, listing in listings.items() if listing.has_failed}
+    return sorted(role.split(":")[4] for role in roles if role)
+
+
+def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | None, str]:
+    return source.kind, source.role_arn, source.state_bucket, source.state_prefix
+
+
+def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
+    return DiscoveryFailure(
+        source=f"{source}, stack {ref.name}",
+        reason="Its state file has no region. Deploy a change to migrate it.",
+    )
+
+
+def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> DiscoveryFailure:
+    locations = (
+        f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
+    )
+    return DiscoveryFailure(
+        source=f"stack {second.stack} in {second.region} of account {second.account}",
+        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
+    )
