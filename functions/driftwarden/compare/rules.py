@@ -2,100 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, reduce
 from typing import Any, Final
 
 from driftwarden.compare import name_rules
+from driftwarden.compare.type_rules import TypeRules, get_type_rules
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
-from driftwarden.resources.read_coverage import list_covered, list_write_only
-from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, list_unread_paths
+from driftwarden.resources.schema import SchemaPath, Shape
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
-from driftwarden.resources.spec.controllers import Controller
-from driftwarden.resources.spec.expansion import DefinedChildren
-from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.resources.spec.types import Prop
 
 WILDCARD: Final = "*"
 _NO_DECLARATION: Final = Prop()
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class TypeRules:
-    """The comparison rules of one resource type, indexed by schema path. See `Prop` for their meaning.
-
-    `covered` is the result of `list_covered`, and `unread` that of `list_unread_paths`.
-    """
-
-    schema: TypeSchema
-    declarations: Mapping[SchemaPath, Prop]
-    never_read_back: frozenset[SchemaPath]
-    deploy_inputs: frozenset[SchemaPath]
-    covered: frozenset[str] | None
-    unread: frozenset[SchemaPath]
-    supplemented: frozenset[str]
-    alternates: Mapping[str, str]
-    successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
-    service_written: frozenset[SchemaPath]
-    substitutions: Mapping[str, str]
-    owned_by: Mapping[SchemaPath, OwnedElementsFinder]
-    detachable: frozenset[SchemaPath]
-    autoscaled_by: Mapping[SchemaPath, ScalingRangesFinder]
-    controlled_by: Mapping[SchemaPath, Controller]
-    defined_children: Mapping[str, DefinedChildren]
-    service_readable: frozenset[str]
-    uncaptured: frozenset[str]
-
-
-def _select_paths(
-    declarations: Mapping[SchemaPath, Prop], predicate: Callable[[Prop], object]
-) -> frozenset[SchemaPath]:
-    return frozenset(path for path, prop in declarations.items() if predicate(prop))
-
-
-@cache
-def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
-    """Return the comparison rules of a resource type. They are empty for an unknown type.
-
-    Args:
-        type_name: CloudFormation type name, such as `AWS::S3::Bucket`.
-        by_service: Whether the resource is read through its service API, which returns some properties that
-            Cloud Control does not.
-    """
-    schema = get_schema(type_name) or TypeSchema(name=type_name, root=Shape())
-    spec = get_declaration(type_name)
-    declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()} if spec else {}
-    substitutions = {path[0]: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
-    reader = spec if by_service and spec and spec.has_reader else None
-    inputs = frozenset(tuple(path.split(".")) for path in (spec.deploy_inputs if spec else ()))
-    unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | inputs
-    defined = spec.defined_children if spec else {}
-    return TypeRules(
-        schema=schema,
-        declarations=declarations,
-        # Documents with substitutions are write-only in the schema, but the service returns them.
-        never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
-        deploy_inputs=inputs,
-        covered=list_covered(reader),
-        unread=frozenset(list_unread_paths(type_name) if reader else ()),
-        supplemented=frozenset(spec.supplement.properties if spec and spec.supplement else ()),
-        alternates={path[0]: prop.alternate for path, prop in declarations.items() if prop.alternate},
-        successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
-        service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
-        substitutions=substitutions,
-        owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
-        detachable=_select_paths(declarations, lambda prop: prop.detachable),
-        autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
-        controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by}
-        | {(name,): item.controlled_by for name, item in defined.items() if item.controlled_by},
-        defined_children=defined,
-        service_readable=frozenset(spec.readable_properties if spec and by_service else ()),
-        uncaptured=frozenset(spec.uncaptured if spec and by_service else ()),
-    )
 
 
 @dataclass(frozen=True, kw_only=True)

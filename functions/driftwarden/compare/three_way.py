@@ -11,8 +11,9 @@ from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.comparison import compare
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.coverage import find_removed
-from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_nodes

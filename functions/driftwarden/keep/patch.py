@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.compare.elements import get_element, get_property, iter_differing_elements, unwrap_pair
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.compare.validation import list_template_violations
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path

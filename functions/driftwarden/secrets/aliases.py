@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, Path
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from botocore.model import Shape, StructureShape
 
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.remediation.write.writes import (
     get_removed_paths,

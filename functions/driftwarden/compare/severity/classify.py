@@ -10,7 +10,6 @@ from typing import Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
-from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import (
@@ -30,6 +29,7 @@ from driftwarden.compare.severity.size import rate_size
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.compare.severity.values import LABELS, is_masked, is_unset
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, Severity, SeverityLevel

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.rules import get_type_rules
 from driftwarden.compare.severity.values import parse_number
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import SchemaPath
 from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup

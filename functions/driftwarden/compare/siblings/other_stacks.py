@@ -16,9 +16,10 @@ from driftwarden.compare.children import list_parent_names
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.foreign_values import check_candidates, check_policy, iter_declarations
-from driftwarden.compare.rules import PropertyContext, get_type_rules
+from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings.owned import remove_sibling_values
 from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.answer import NO, Answer, combine_any
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import (

@@ -17,7 +17,7 @@ from driftwarden.compare.elements import (
     iter_differing_elements,
     replace_element,
 )
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path

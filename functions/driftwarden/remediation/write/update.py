@@ -16,7 +16,7 @@ from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import get_error_code
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.errors import StateError, UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import index_by

@@ -23,7 +23,7 @@ from driftwarden.compare.elements import (
     unwrap_pair,
 )
 from driftwarden.compare.path_index import PathIndex
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value

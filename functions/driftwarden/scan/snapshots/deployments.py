@@ -18,7 +18,8 @@ from driftwarden.compare.elements import (
     has_elements,
     replace_element,
 )
-from driftwarden.compare.rules import PropertyContext, get_root_context, get_type_rules
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import (
     ABSENT,

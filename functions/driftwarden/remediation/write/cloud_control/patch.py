@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from driftwarden.compare.elements import get_property
-from driftwarden.compare.rules import get_type_rules
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.compare.validation import ModelValidator
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path

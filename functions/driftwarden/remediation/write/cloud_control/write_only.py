@@ -12,8 +12,9 @@ from functools import partial, reduce
 from typing import Any, Final
 
 from driftwarden.compare.lossy_text import may_be_damaged
-from driftwarden.compare.rules import WILDCARD, get_type_rules
+from driftwarden.compare.rules import WILDCARD
 from driftwarden.compare.template import is_declared
+from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within
