@@ -78,7 +78,9 @@ class PartialRunInput(GateEvent):
         """Use the reason from the planner, which alone can mask the stack's secrets."""
         review = data.get("review") if isinstance(data, dict) else None
         is_planned = isinstance(review, dict) and "reason" in review
-        return {**data, "reason": data["review"]["reason"]} if is_planned else data
+        if not is_planned:
+            return data
+        return {**data, "reason": data["review"]["reason"]}
 
 
 def build_outcome(
@@ -123,7 +125,8 @@ def format_execution_error(error: dict[str, Any] | None) -> str | None:
     """Format a Step Functions `{Error, Cause}` object as redacted text, unwrapping Lambda errors."""
     if error is None:
         return None
-    name, cause = str(error.get("Error", "Error")), str(error.get("Cause", ""))
+    name = str(error.get("Error", "Error"))
+    cause = str(error.get("Cause", ""))
     try:
         message = json.loads(cause)["errorMessage"]
     except (ValueError, KeyError, TypeError):

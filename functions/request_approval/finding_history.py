@@ -28,7 +28,9 @@ def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcom
         "ending": RunStatus.EXPIRED,
         "error": f"All findings of the request had ended by {ended.latest}.",
     }
-    return outcome.model_copy(update=update) if ended.is_expired else outcome
+    if not ended.is_expired:
+        return outcome
+    return outcome.model_copy(update=update)
 
 
 def record_outcome_events(outcome: RunOutcome, environment: GateEnvironment) -> None:

@@ -120,7 +120,8 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
     plan = environment.load_plan(run)
     if environment.audit_store.get_ended_findings(plan.plan).is_expired:
         return {"reminded": False}
-    links, editors = environment.build_approval_links(plan), environment.audit_store.get_editors(plan.plan)
+    links = environment.build_approval_links(plan)
+    editors = environment.audit_store.get_editors(plan.plan)
     _publish_request(
         environment, build_approval_notification(approval, plan, links, editors, is_reminder=True), plan.plan
     )
@@ -225,7 +226,8 @@ def _resolve_identities(
 
 def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     """Return the input's plan id and run number only if they match the execution name."""
-    plan_id, number = info.input.get("planId"), info.input.get("number")
+    plan_id = info.input.get("planId")
+    number = info.input.get("number")
     if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}

@@ -145,7 +145,9 @@ class RevertEnvironment(FunctionEnvironment):
     def get_chat_topic(self, stack: StackId) -> str | None:
         """Return the ARN of the chat topic if the stack's messages go there."""
         uses_chat = self.chat_topic_arn and any(table.chat for table in self._find_tables(stack))
-        return self.chat_topic_arn if uses_chat else None
+        if not uses_chat:
+            return None
+        return self.chat_topic_arn
 
     def find_stack_by_name(self, name: str, region: str, source: SourceKind | None, account: str) -> StackId:
         """Return the stack that a request means. Without `account`, a listed stack takes precedence.
@@ -242,7 +244,8 @@ class RevertEnvironment(FunctionEnvironment):
         writer: str | None = f"{roles}/{REVERT_ROLE_NAME}"
         revert = table.revert
         if not fleet.is_remote and account == self.clients.account_id:
-            reader, writer = self.fleet_reader_arn, self.fleet_writer_arn
+            reader = self.fleet_reader_arn
+            writer = self.fleet_writer_arn
         elif not reader:
             parents = list_parents(self.clients, account, logger.warning) if fleet.organization_id else set()
             if not parents.intersection(fleet.units or parents):

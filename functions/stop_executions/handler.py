@@ -17,7 +17,8 @@ from driftwarden.reports.storage.s3 import AWS_ERRORS
 
 def handler(event: dict[str, Any], _context: object) -> None:
     """Stop the executions of `StateMachineArns` on deletion, and otherwise check `MaxStackNameLength`."""
-    properties, error = event["ResourceProperties"], ""
+    properties = event["ResourceProperties"]
+    error = ""
     if event["RequestType"] == "Delete":
         try:
             stop_running_executions(get_default_clients(), properties["StateMachineArns"])

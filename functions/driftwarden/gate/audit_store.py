@@ -193,7 +193,9 @@ class AuditStore:
 
     def get_results(self, decision: Decision) -> dict[str, ResourceResult]:
         """Return the stored results of the approved resources, keyed by logical id."""
-        ref, plan_id, number = decision.ref, decision.plan_id, decision.number
+        ref = decision.ref
+        plan_id = decision.plan_id
+        number = decision.number
         stored = {
             name: self._get(keys.build_result_key(ref, plan_id, number, name), ResourceResult)
             for name in decision.logical_ids

@@ -217,9 +217,11 @@ class ApprovalClient:
         plan = audit_store.find_plan(prefix)
         plan_id = plan.plan_id
         arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
-        number, run = 0, dict[str, Any]()
+        number = 0
+        run = dict[str, Any]()
         while next_run := self._describe_run(f"{arn_prefix}:{build_run_name(plan_id, number + 1)}"):
-            number, run = number + 1, next_run
+            number = number + 1
+            run = next_run
         name = build_run_name(plan_id, number)
         return PlanRecord(
             plan=plan,

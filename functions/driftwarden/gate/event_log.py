@@ -87,7 +87,8 @@ def _write(
     describe: Callable[[str], dict[str, str]],
 ) -> None:
     """Write an event for each item of the plan, with the fields that `describe` gives its logical id."""
-    stack, plan_id = plan.stack_id, run.plan_id or ""
+    stack = plan.stack_id
+    plan_id = run.plan_id or ""
     lines = (
         format_event(
             stack,

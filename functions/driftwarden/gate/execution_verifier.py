@@ -124,7 +124,9 @@ class ExecutionVerifier:
 
         def find_state() -> EnteredState | None:
             result = self.get_last_state(execution)
-            return result if result is not None and result.name in names else None
+            if result is not None and result.name in names:
+                return result
+            return None
 
         result = self._poll(find_state)
         if result is None:
@@ -141,7 +143,9 @@ class ExecutionVerifier:
     def find_waiting_state(self, run: ExecutionInfo) -> EnteredState | None:
         """Return the state in which a run waits for a decision, or None if it does not wait."""
         last = self.get_last_state(run.arn) if run.status == RUNNING else None
-        return last if last and last.name == APPROVAL_STATE else None
+        if last and last.name == APPROVAL_STATE:
+            return last
+        return None
 
     def is_submitted_by(self, decision: Decision, source: ExecutionInfo, run: ExecutionInfo) -> bool:
         """Return whether the execution `source` submitted a stored decision after `run` had started."""
@@ -222,7 +226,9 @@ def _parse_object(text: Any) -> dict[str, Any]:
         result = json.loads(text)
     except (TypeError, ValueError):
         return {}
-    return result if isinstance(result, dict) else {}
+    if isinstance(result, dict):
+        return result
+    return {}
 
 
 def _build_unavailable_error(execution: str, error: Exception) -> ServiceUnavailableError:

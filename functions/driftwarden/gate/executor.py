@@ -62,7 +62,8 @@ class PlanExecutor:
             StateError: The stack's state could not be loaded.
             PublishError: A result could not be read or stored.
         """
-        plan, decision = self.plan, self.decision
+        plan = self.plan
+        decision = self.decision
         if (
             decision.decision != "approve"
             or decision.plan_id != plan.plan_id
@@ -78,7 +79,8 @@ class PlanExecutor:
         return sorted(self.audit_store.get_results(decision).values(), key=lambda result: result.logical_id)
 
     def _execute_jobs(self, approved: list[RevertJob], previous_results: dict[str, ResourceResult]) -> None:
-        plan, record = self.plan, self._record
+        plan = self.plan
+        record = self._record
         if previous_results:
             self.stack.check_unlocked()
         self.stack.open_store().check_writable(self.stack.ref)
@@ -252,7 +254,9 @@ def _find_conflict(
         first = (
             before.find_refusal(refused) if isinstance(before, PlannedResource) else next(iter(refused), None)
         )
-        return first.reason if first else ""
+        if not first:
+            return ""
+        return first.reason
     return describe_plan_change(before, current)
 
 

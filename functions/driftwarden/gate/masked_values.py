@@ -73,7 +73,9 @@ def load_masked_value_check(
 def _describe_values(entry: PlanEntry) -> str:
     items = entry.changes if isinstance(entry, PlannedResource) else entry.items
     digests = [item.masked_digest for item in items]
-    return " ".join((entry.logical_id, *digests)) if any(digests) else ""
+    if not any(digests):
+        return ""
+    return " ".join((entry.logical_id, *digests))
 
 
 def _compute_hmac(key: bytes, text: str) -> str:

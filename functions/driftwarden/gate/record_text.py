@@ -21,7 +21,8 @@ from driftwarden.reports.display import format_id
 def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
     """Return the record as a JSON object with `plan` and what is known about its latest run."""
     run = {"number": record.number, "execution": record.execution, "status": record.status}
-    run |= {"failure": record.failure} if record.failure else {}
+    if record.failure:
+        run |= {"failure": record.failure}
     return {
         "plan": record.plan.to_dict(),
         "request": record.request.to_dict() if record.request else None,

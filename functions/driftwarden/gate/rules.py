@@ -215,16 +215,17 @@ def verify_resources(
     still_drifted, still_undeclared = _list_logical_ids(current)
     results = []
     for name in decision.logical_ids:
-        status, reason = VerificationStatus.IN_SYNC, ""
+        status = VerificationStatus.IN_SYNC
+        reason = ""
         if name in still_drifted:
-            status, reason = (
-                VerificationStatus.DRIFTED,
-                "it differs from the expected values after the revert",
-            )
+            status = VerificationStatus.DRIFTED
+            reason = "it differs from the expected values after the revert"
         elif name in still_undeclared:
-            status, reason = VerificationStatus.DRIFTED, "undeclared values are present after the revert"
+            status = VerificationStatus.DRIFTED
+            reason = "undeclared values are present after the revert"
         elif name in unread:
-            status, reason = VerificationStatus.UNKNOWN, unread[name].reason
+            status = VerificationStatus.UNKNOWN
+            reason = unread[name].reason
         elif not (answer := reverted.get(name, YES)).is_yes:
             status = VerificationStatus.DRIFTED if answer.is_no else VerificationStatus.UNKNOWN
             reason = answer.reason
@@ -290,7 +291,9 @@ def determine_run_status(
         r.status.is_applied or r.is_partial or r.status is RevertStatus.NOT_CONVERGED for r in results
     ):
         return RunStatus.FAILED
-    return RunStatus.UNCONFIRMED if others <= unconfirmed else RunStatus.PARTIALLY_REVERTED
+    if others <= unconfirmed:
+        return RunStatus.UNCONFIRMED
+    return RunStatus.PARTIALLY_REVERTED
 
 
 def list_in_sync(verification: Verification | None) -> set[str]:

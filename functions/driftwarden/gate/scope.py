@@ -51,13 +51,17 @@ def describe_scope(plan: PlanContent) -> dict[str, Any]:
     scope = plan.scope or PlanScope()
     ids = sorted(plan.get_finding_id(name, path) for name, paths in scope.paths.items() for path in paths)
     construct = {"constructPath": scope.construct_path} if scope.construct_path else {}
-    return {"findings": ids} if ids else {"removals": scope.removals, **construct}
+    if ids:
+        return {"findings": ids}
+    return {"removals": scope.removals, **construct}
 
 
 def build_selector(selected: Mapping[str, Iterable[str]]) -> ResourceSelector | None:
     """Convert printed paths by logical id. Return None for none, because an empty selector matches all."""
     paths = {name: parsed for name, texts in selected.items() if (parsed := tuple(map(parse_path, texts)))}
-    return ResourceSelector(paths=paths) if paths else None
+    if not paths:
+        return None
+    return ResourceSelector(paths=paths)
 
 
 def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:

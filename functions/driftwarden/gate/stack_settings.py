@@ -56,14 +56,18 @@ class RevertibleStack:
 
     @property
     def _access_check(self) -> AccessCheck | None:
-        return partial(check_access, self.grants) if self.writer_arn else None
+        if not self.writer_arn:
+            return None
+        return partial(check_access, self.grants)
 
     def create_plan(self, scan: StackScanDetails | None = None) -> PlanContent:
         """Plan a revert of the drift in `scan`, or in a new scan. Raises the errors of `scan`."""
         scan = scan or self.scan()
         plan = plan_stack(scan, self._access_check)
         masked_ids = {format_location(f): f.id for f in scan.report.findings if f.masked_id}
-        return plan.model_copy(update={"masked_ids": masked_ids}) if masked_ids else plan
+        if not masked_ids:
+            return plan
+        return plan.model_copy(update={"masked_ids": masked_ids})
 
     def scan(self) -> StackScanDetails:
         """Scan the stack with the deployed scanner's settings.

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final
@@ -135,27 +134,33 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> None:
         StateError: The state or the acceptances cannot be read or written.
     """
     state = plan.state
-    added = {
-        resource.logical_id: [
-            build_entry(
-                finding,
-                finding.value_hash,
-                digest_scope(state.records[resource.logical_id], finding.path),
-                accepted_by=plan.accepted_by,
-                reason=plan.reason,
-                expires=plan.expires,
-            )
-            for finding in resource.findings
-        ]
-        for resource in plan.acceptances
-    }
+    added = {resource.logical_id: _build_entries(resource, plan) for resource in plan.acceptances}
+
     # A value in the state would outlast an acceptance that expires.
-    edits_state = state.ref.source is SourceKind.CDKD and not plan.expires
-    with store.control.lock(state.ref, LockOperation.ACCEPT) if edits_state else nullcontext() as lock:
-        if lock:
-            _write_state(store, plan, lock, redactor)
+    if state.ref.source is not SourceKind.CDKD or plan.expires:
+        store.control.add_acceptances(state.ref, state.origin.stack_arn, added)
+        return
+
+    with store.control.lock(state.ref, LockOperation.ACCEPT) as lock:
+        _write_state(store, plan, lock, redactor)
         # If this write fails, the values remain findings and can be accepted again.
         store.control.add_acceptances(state.ref, state.origin.stack_arn, added)
+
+
+def _build_entries(resource: ResourceAcceptance, plan: AcceptPlan) -> list[AcceptanceEntry]:
+    entries = []
+    for finding in resource.findings:
+        scope = digest_scope(plan.state.records[resource.logical_id], finding.path)
+        entry = build_entry(
+            finding,
+            finding.value_hash,
+            scope,
+            accepted_by=plan.accepted_by,
+            reason=plan.reason,
+            expires=plan.expires,
+        )
+        entries.append(entry)
+    return entries
 
 
 def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) -> AcceptanceEntry:
@@ -223,7 +228,9 @@ def is_acceptable(finding: Finding, settings: ScanSettings) -> bool:
 
 
 def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -> ResourceAcceptance:
-    scanner, settings, baseline = stack_scan.scanner, stack_scan.settings, result.resolved_baseline
+    scanner = stack_scan.scanner
+    settings = stack_scan.settings
+    baseline = result.resolved_baseline
     findings: list[Finding] = []
     edits: dict[Path, StateEdit] = {}
     refused: list[tuple[Finding, str]] = []
@@ -231,14 +238,15 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
         if baseline is None or not is_acceptable(finding, settings):
             continue
         edit = _plan_edit(result, scanner, item)
-        reason = (
-            _find_state_refusal(scanner.state.records[finding.logical_id], baseline, edit) if edit else ""
-        )
-        if reason := reason or find_refusal(finding, finding.value_hash):
+        state_refusal = ""
+        if edit:
+            state_refusal = _find_state_refusal(scanner.state.records[finding.logical_id], baseline, edit)
+        if reason := state_refusal or find_refusal(finding, finding.value_hash):
             refused.append((finding, reason))
         else:
             findings.append(finding)
-            edits |= {finding.path: edit} if edit else {}
+            if edit:
+                edits[finding.path] = edit
     return ResourceAcceptance(
         logical_id=result.record.logical_id,
         resource_type=result.record.resource_type,
@@ -257,13 +265,12 @@ def _plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Diffe
         return None
     if item.target and has_unequal_copies(result):
         return None
-    path, value = (item.path, item.live) if item.parent else _locate_edit(result, scanner, item)
-    return StateEdit(path=path, value=value)
+    if item.parent:
+        return StateEdit(path=item.path, value=item.live)
+    return _locate_edit(result, scanner, item)
 
 
-def _locate_edit(
-    resource: ResourceScanResult, scanner: ResourceScanner, change: Difference
-) -> tuple[Path, Any]:
+def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> StateEdit:
     """Return the baseline path to edit and the live value to store there.
 
     A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
@@ -274,21 +281,33 @@ def _locate_edit(
     for step in change.path:
         if not isinstance(properties, Mapping) or not isinstance(step, str):
             break
-        name = (
-            step if step in properties else next((k for k in properties if k.lower() == step.lower()), step)
-        )
+        name = _find_key_ignoring_case(properties, step)
         path = (*path, name)
         properties = properties.get(name, ABSENT)
     if len(path) == len(change.path):
-        return path, _drop_sibling_elements(resource, scanner, change)
-    top = str(change.path[0])
-    names = (top, *get_aliases(resource.record.resource_type, top))
-    live: Any = next(
-        (resource.live[name] for name in names if resource.live and name in resource.live), ABSENT
-    )
+        return StateEdit(path=path, value=_drop_sibling_elements(resource, scanner, change))
+
+    live = _get_live_property(resource, str(change.path[0]))
     for step in change.path[1 : len(path)]:
-        live = live.get(step, ABSENT) if isinstance(live, Mapping) else ABSENT
-    return path, live
+        if not isinstance(live, Mapping):
+            return StateEdit(path=path, value=ABSENT)
+        live = live.get(step, ABSENT)
+    return StateEdit(path=path, value=live)
+
+
+def _find_key_ignoring_case(properties: Mapping[str, Any], name: str) -> str:
+    if name in properties:
+        return name
+    return next((key for key in properties if key.lower() == name.lower()), name)
+
+
+def _get_live_property(resource: ResourceScanResult, name: str) -> Any:
+    """Return a top-level live property by its name or an alias, or ABSENT."""
+    live = resource.live or {}
+    for key in (name, *get_aliases(resource.record.resource_type, name)):
+        if key in live:
+            return live[key]
+    return ABSENT
 
 
 def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> Any:
@@ -301,10 +320,13 @@ def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanne
 
 def _find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: StateEdit) -> str:
     """Return why a live value must not be stored in the state, or ""."""
-    path, value = edit.path, edit.value
+    path = edit.path
+    value = edit.value
     siblings = get_value(replace_element(record.resource_type, record.baseline, path, value), path[:-1])
-    # The state stores a list as a whole.
-    writes = {path[:-1]: siblings, path: ABSENT} if isinstance(siblings, list) else {path: value}
+    writes = {path: value}
+    if isinstance(siblings, list):
+        # The state stores a list as a whole.
+        writes = {path[:-1]: siblings, path: ABSENT}
     for target, written in writes.items():
         recorded = get_nested_value(record.baseline, target)
         if reason := check_state_write(record, target, recorded, written, baseline.redactor):
@@ -335,14 +357,18 @@ def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
 
     `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
     """
-    name, parent = str(edit.path[0]), edit.path[:-1]
-    if get_value(record.baseline, parent) is ABSENT is not get_value(record.properties, parent):
+    name = str(edit.path[0])
+    parent = edit.path[:-1]
+    if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
         return ABSENT  # A list of only this element would lack the declared ones.
-    cdkd_may_not_read = name in get_root_context(record.resource_type).rules.defined_children or (
-        record.provisioned_by != "cc-api" and record.observed is not None and name not in record.observed
-    )
+
+    is_child = name in get_root_context(record.resource_type).rules.defined_children
+    is_uncaptured = record.observed is not None and name not in record.observed
+    cdkd_may_not_read = is_child or (is_uncaptured and record.provisioned_by != "cc-api")
     is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)
-    return ABSENT if edit.value is ABSENT or cdkd_may_not_read or is_emptied else to_json_value(edit.value)
+    if edit.value is ABSENT or cdkd_may_not_read or is_emptied:
+        return ABSENT
+    return to_json_value(edit.value)
 
 
 def _merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
@@ -353,8 +379,10 @@ def _merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[S
     for edit in edits:
         name = str(edit.path[0])
         value = accepted.get(name)
-        is_emptied = _is_empty_and_uncaptured(record, name, value)
-        yield replace(edit, path=(name,), value=value) if is_emptied else edit
+        if _is_empty_and_uncaptured(record, name, value):
+            yield StateEdit(path=(name,), value=value)
+        else:
+            yield edit
 
 
 def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:

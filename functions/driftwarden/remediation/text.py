@@ -66,17 +66,10 @@ def render_revert_plan(
         f"{format_count(len(plan.resources), 'resource')}",
         "title",
     )
-    reopening = [
-        f"    {name}:{item.path}".removesuffix(":") + f" ({item.concern})"
-        for name, item in plan.list_items()
-        if item.reopens_access
-        and item.is_selected(name, SELECT_ALL if isinstance(item, PlannedChange) else removals)
-    ]
-    if reopening:
-        yield StyledLine("  These writes REOPEN ACCESS, and may undo incident response:", "bad")
-    yield from (StyledLine(_escape(line), "bad") for line in reopening)
+    yield from _render_reopened_access(plan, removals)
     for logical_id, warning in list_plan_warnings(plan, removals=removals is not None):
         yield StyledLine(f"  ! WARNING {_escape(logical_id)}: {_escape(warning)}", "warn")
+
     entries: list[PlannedResource | RemovableResource] = [*plan.resources, *plan.removals]
     for entry in sort_by_severity(entries):
         if isinstance(entry, PlannedResource):
@@ -86,9 +79,25 @@ def render_revert_plan(
     for refusal in plan.refused:
         if refusal.kind is not RefusalKind.NOT_COMPARED:
             yield from _render_refusal(plan.ref, refusal)
+
     if count := len(list_removed(plan, removals)):
-        reset = " or reset" * any(i.to is not None for entry in plan.removals for i in entry.items)
-        yield StyledLine(f"  {format_count(count, 'undeclared value')} to REMOVE{reset}", "warn")
+        total = f"  {format_count(count, 'undeclared value')} to REMOVE"
+        if any(item.to is not None for entry in plan.removals for item in entry.items):
+            total += " or reset"
+        yield StyledLine(total, "warn")
+
+
+def _render_reopened_access(plan: PlanContent, removals: ResourceSelector | None) -> Iterator[StyledLine]:
+    lines = []
+    for name, item in plan.list_items():
+        selector = SELECT_ALL if isinstance(item, PlannedChange) else removals
+        if item.reopens_access and item.is_selected(name, selector):
+            location = f"{name}:{item.path}".removesuffix(":")
+            lines.append(StyledLine(_escape(f"    {location} ({item.concern})"), "bad"))
+
+    if lines:
+        yield StyledLine("  These writes REOPEN ACCESS, and may undo incident response:", "bad")
+        yield from lines
 
 
 def _render_removal(
@@ -96,12 +105,19 @@ def _render_removal(
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  - {_format_resource(removal.logical_id, removal.type)}: undeclared values", "bad")
     for item in removal.items:
-        yield from format_change_lines(item.path, item.from_, ABSENT if item.to is None else item.to)
+        if item.to is None:
+            after: object = ABSENT
+            how = f"removed by {item.how}"
+        else:
+            after = item.to
+            how = item.how
+
+        yield from format_change_lines(item.path, item.from_, after)
         yield from map(StyledLine, list_item_notes(removal.logical_id, item, format_command))
         if item.cannot:
             yield StyledLine(f"        NOT removable — {_escape(item.cannot)}", "warn")
         elif item.is_selected(removal.logical_id, selector):
-            yield StyledLine(f"        {'removed by ' if item.to is None else ''}{_escape(item.how)}", "dim")
+            yield StyledLine(f"        {_escape(how)}", "dim")
         elif not item.safeguard:
             yield StyledLine("        left alone without --remove-undeclared", "dim")
 
@@ -119,12 +135,12 @@ def list_item_notes(logical_id: str, item: PlanItem, format_command: CommandForm
 
 def list_removed(plan: PlanContent, selector: ResourceSelector | None) -> list[str]:
     """Return the selected removals as `Role:Policies.debug`."""
-    return [
-        _escape(f"{removal.logical_id}:{item.path}")
-        for removal in plan.removals
-        for item in removal.removable
-        if item.is_selected(removal.logical_id, selector)
-    ]
+    names = []
+    for removal in plan.removals:
+        for item in removal.removable:
+            if item.is_selected(removal.logical_id, selector):
+                names.append(_escape(f"{removal.logical_id}:{item.path}"))
+    return names
 
 
 def summarize_names(names: Sequence[str]) -> str:
@@ -162,7 +178,7 @@ def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
 def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
     """Render one resource's result and remaining differences."""
     name = f"{_escape(ref.name)}/{_format_resource(result.logical_id, result.resource_type)}"
-    reason = f" — {_escape(result.reason)}" if result.reason else ""
+    reason = _format_reason(" — ", result.reason)
     match result.status:
         case RevertStatus.REVERTED:
             yield StyledLine(f"  ✓ {name}: reverted{reason}", "good")
@@ -202,12 +218,14 @@ def render_summary(
     counts = Counter(_STATUS_LABELS[result.status] for result in results)
     counts.update(_REFUSAL_LABELS[r.kind] for r in refusals if r.kind in _REFUSAL_LABELS)
     counts.setdefault("reverted", 0)
-    counts.update([_KEPT_LABEL] * kept)
+    if kept > 0:
+        counts[_KEPT_LABEL] = kept
+
     order = dict.fromkeys([*_STATUS_LABELS.values(), *_REFUSAL_LABELS.values(), _KEPT_LABEL])
     text = ", ".join(f"{counts[word]} {word}" for word in order if word in counts)
-    return StyledLine(
-        f"Revert summary: {text}", "good" if set(counts) <= {"reverted", "left alone"} else "warn"
-    )
+    if set(counts) <= {"reverted", "left alone"}:
+        return StyledLine(f"Revert summary: {text}", "good")
+    return StyledLine(f"Revert summary: {text}", "warn")
 
 
 def render_remaining_drift(findings: Iterable[Finding]) -> Iterator[StyledLine]:
@@ -231,7 +249,9 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
         yield from render_not_compared(report)
         return
-    if not (uncompared := list(render_not_compared(report))):
+
+    uncompared = list(render_not_compared(report))
+    if not uncompared:
         has_ignored = any(
             f.suppression and f.suppression.kind is not SuppressionKind.ACCEPTANCE for f in report.findings
         )
@@ -240,6 +260,7 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         if gaps := summarize_gaps(report.resources):
             yield StyledLine(f"  {gaps}", "warn")
         return
+
     headline = f"Comparison INCOMPLETE — nothing to {verb}, and that is NOT a clean bill of health"
     yield StyledLine(f"{format_stack(report.ref)}: {headline}", "warn")
     yield from uncompared
@@ -251,6 +272,7 @@ def render_not_compared(report: StackReport) -> Iterator[StyledLine]:
     by_design = [r for r in report.resources if r.outcome in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     if not uncertain and not by_design:
         return
+
     count = len(uncertain) + len(by_design)
     yield StyledLine(
         f"  {count} of {format_count(len(report.resources), 'resource')} not fully compared:", "warn"
@@ -261,6 +283,7 @@ def render_not_compared(report: StackReport) -> Iterator[StyledLine]:
         )
     for resource in uncertain:
         yield StyledLine(f"      ! {_format_uncompared(resource)}", "warn")
+
     if by_design:
         yield StyledLine(f"    {len(by_design)} never drift-checked by design:", "dim")
     for resource in by_design:
@@ -295,7 +318,9 @@ def _render_step(
 def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledLine]:
     glyph = _GLYPHS.get(refusal.kind, "✗")
     verdict = "left alone" if refusal.kind is RefusalKind.LEFT_ALONE else "could not revert"
-    advice = f". {_format_replace_advice(ref)}" if refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED else ""
+    advice = ""
+    if refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED:
+        advice = f". {_format_replace_advice(ref)}"
     name = f"{_escape(ref.name)}/{_format_resource(refusal.logical_id, refusal.type)}"
     yield StyledLine(f"  {glyph} {name}: {verdict} — {_escape(refusal.reason)}{advice}", "warn")
     for change in refusal.changes:
@@ -314,8 +339,14 @@ def _render_left_alone(ref: StackRef, paths: tuple[str, ...]) -> Iterator[Styled
 
 
 def _format_uncompared(resource: ResourceResult) -> str:
-    reason = f": {_escape(resource.reason)}" if resource.reason else ""
+    reason = _format_reason(": ", resource.reason)
     return f"{_format_resource(resource.logical_id, resource.resource_type)} [{resource.cause}]{reason}"
+
+
+def _format_reason(separator: str, reason: str) -> str:
+    if not reason:
+        return ""
+    return separator + _escape(reason)
 
 
 def _format_resource(logical_id: str, resource_type: str) -> str:

@@ -13,6 +13,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.remediation.plan import planner
+from driftwarden.remediation.plan.step import ResourcePlan
 from tests.support.memory.acceptances import EDITS, drift
 from tests.support.memory.watched_stack import (
     HISTORY,
@@ -74,7 +75,7 @@ def list_written(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[A
     written: list[Any] = []
     plan_resource = planner.plan_resource
 
-    def record(*args: Any, **kwargs: Any) -> planner.ResourcePlan:
+    def record(*args: Any, **kwargs: Any) -> ResourcePlan:
         step, refusals = plan_resource(*args, **kwargs)
         written.extend(leaf for _, leaf in iter_leaves(step.desired.values if step else {}))
         return step, refusals

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.remediation.apply import confirmation, worker
+from driftwarden.remediation.apply import confirmation, sending
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.follow_ups import FollowUp
 from tests.support.cloudformation.fake import FakeCloudFormation
@@ -28,7 +28,7 @@ def scan(request: pytest.FixtureRequest, gate: GateHarness, monkeypatch: pytest.
         gate.harness.s3.create_bucket(Bucket="control")
         queue = ("AWS::SQS::Queue", gate.queues["Orders"], {"VisibilityTimeout": 30})
         FakeCloudFormation(monkeypatch).deploy("Shop", {"Orders": queue})
-    monkeypatch.setattr(worker, "apply_update", lambda update: update.requests.append(None))
+    monkeypatch.setattr(sending, "apply_update", lambda update: update.requests.append(None))
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None
     )

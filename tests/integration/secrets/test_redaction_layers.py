@@ -108,7 +108,7 @@ REPORT_SITE = "reports/builder.py:build_scan_report"
 PLAN_SITES = (
     FINDING_SITE,
     "remediation/plan/planner.py:plan_resource",
-    "remediation/plan/planner.py:_ResourcePlanner._redact",
+    "remediation/plan/step.py:StepPlanner._redact",
 )
 PRINT_SITE = "cli/output/console.py:ConsoleOutput._print"
 INPUT_SITE = "runtime/gate.py:_redact_text"

@@ -10,8 +10,9 @@ from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.remediation.model.plan import PlannedRemoval, PlannedResource, RefusedResource
-from driftwarden.remediation.plan.planner import ResolvedStep, ResourcePlan, plan_resource
+from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
+from driftwarden.remediation.plan.step import ResolvedStep, ResourcePlan
 from driftwarden.scan.stack import ScanSettings
 from tests.support.scanners import make_scanner, rescan_offline
 

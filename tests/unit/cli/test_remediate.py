@@ -442,7 +442,7 @@ def test_slow_revert_exits_zero_and_a_later_scan_reports_on_it(
 ) -> None:
     create_drifted_stack()
     monkeypatch.setattr(
-        "driftwarden.remediation.apply.worker.apply_update", lambda update: update.requests.append(None)
+        "driftwarden.remediation.apply.sending.apply_update", lambda update: update.requests.append(None)
     )
     monkeypatch.setattr(
         "driftwarden.remediation.apply.revert._make_interruptible_sleep", lambda _: lambda _: None

@@ -74,7 +74,9 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
         settings = _diff_settings(grants, access, redact, update.record.resource_type)
         missing = {name: sorted(values) for name, values in settings if values}
         # Only a deployment has a revert role.
-        return get_installation(Installation.CONFIG_FILE).advise_additions(missing) if missing else ""
+        if not missing:
+            return ""
+        return get_installation(Installation.CONFIG_FILE).advise_additions(missing)
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):

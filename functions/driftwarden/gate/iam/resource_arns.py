@@ -114,12 +114,12 @@ def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
     if not resource_arns:
         # Never fall back to `*` for IAM actions, or for a physical id that contains a wildcard.
         pattern = _IAM_SPECIAL_CHARS.search(record.physical_id)
-        return set() if pattern or action.startswith("iam:") else {WILDCARD}
-    return (
-        resource_arns
-        if "tag" in action.lower()
-        else resource_arns | _build_related_arns(formats, own_formats)
-    )
+        if pattern or action.startswith("iam:"):
+            return set()
+        return {WILDCARD}
+    if "tag" in action.lower():
+        return resource_arns
+    return resource_arns | _build_related_arns(formats, own_formats)
 
 
 def _build_related_arns(formats: Sequence[str], own_formats: Sequence[str]) -> set[str]:
@@ -131,7 +131,9 @@ def _build_related_arns(formats: Sequence[str], own_formats: Sequence[str]) -> s
     others = {
         _fill_format(arn_format, ()) for arn_format in formats if _get_arn_kind(arn_format) not in kinds
     }
-    return others if len(formats) <= _MAX_ARN_KINDS else set()
+    if len(formats) <= _MAX_ARN_KINDS:
+        return others
+    return set()
 
 
 def _select_own_formats(formats: Sequence[str], record: ResourceState) -> list[str]:
@@ -235,7 +237,9 @@ def _get_arn_kind(arn: str) -> str:
     """Return `role` for `arn:aws:iam::1:role/x`, or an empty string if the ARN has only a name."""
     resource = arn.split(":", 5)[-1].lstrip("/")
     kind = re.split(r"[/:]", resource, maxsplit=1)
-    return kind[0] if len(kind) > 1 else ""
+    if len(kind) > 1:
+        return kind[0]
+    return ""
 
 
 def _normalize_name(text: str) -> str:

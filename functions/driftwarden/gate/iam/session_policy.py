@@ -73,7 +73,8 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
         Sorted ARNs by action. Indirect and extra actions get `*`, except that iam:PassRole is limited to the
         roles that the resource names, where possible.
     """
-    name, extra = record.resource_type, {*extra_actions}
+    name = record.resource_type
+    extra = {*extra_actions}
     dependent = list_dependent_actions(name)
     indirect = {action for action in dependent if is_read_action(action)} | extra
     indirect.update(HANDLER_ACTIONS.get(name, ()))
@@ -136,4 +137,6 @@ def _serialize(grants: Grants) -> str:
 
 
 def _unwrap_single(values: Sequence[str]) -> Any:
-    return values[0] if len(values) == 1 else list(values)
+    if len(values) == 1:
+        return values[0]
+    return list(values)

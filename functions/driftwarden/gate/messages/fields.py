@@ -159,7 +159,9 @@ def _build_change_fields(item: PlanItem) -> dict[str, Any]:
 
 def truncate_optional(text: str | None) -> str | None:
     """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
-    return None if text is None else shorten(text, MAX_NAME_LENGTH)
+    if text is None:
+        return None
+    return shorten(text, MAX_NAME_LENGTH)
 
 
 def count_omitted(limit: int, **totals: int) -> dict[str, int]:

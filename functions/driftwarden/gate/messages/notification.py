@@ -129,11 +129,9 @@ def build_approval_notification(
 
     best = build_largest_fitting(make, max(map(len, lists.values())))
     # Warnings have priority. They are truncated only if they exceed the limit on their own.
-    return (
-        best
-        if fits_in_message(best)
-        else build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
-    )
+    if fits_in_message(best):
+        return best
+    return build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
 
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
@@ -282,11 +280,14 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
         again["command"] = format_cli_command(
             links.deployment, "revert", "request", *ids, "--reason", "retry"
         )
-    return None if ids == [] else again
+    if ids == []:
+        return None
+    return again
 
 
 def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
-    decision, verification = outcome.decision, outcome.verification
+    decision = outcome.decision
+    verification = outcome.verification
     results = sorted(
         outcome.results, key=lambda entry: (entry.status == "reverted", not entry.reason, entry.logical_id)
     )

@@ -16,11 +16,13 @@ _INITIAL_LIST_LIMIT: Final = 16
 
 def build_largest_fitting(make: Callable[[int], Alert], max_items: int) -> Alert:
     """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
-    low, high = 0, min(max_items, _INITIAL_LIST_LIMIT)
+    low = 0
+    high = min(max_items, _INITIAL_LIST_LIMIT)
     while fits_in_message(candidate := make(high)):
         if high == max_items:
             return candidate
-        low, high = high, min(max_items, 2 * high)
+        low = high
+        high = min(max_items, 2 * high)
     too_many = bisect_left(range(high), True, low + 1, key=lambda limit: not fits_in_message(make(limit)))
     return make(too_many - 1)
 

@@ -50,7 +50,8 @@ def render_approval_text(payload: dict[str, Any]) -> str:
             *_render_instructions(payload),
         ]
 
-    lines, is_single = render(compact=False), len(payload["scope"].get("findings", ())) == 1
+    lines = render(compact=False)
+    is_single = len(payload["scope"].get("findings", ())) == 1
     return "\n".join(render(compact=True) if is_single and len(lines) > _MAX_LINES_FOR_ONE_FINDING else lines)
 
 
@@ -149,7 +150,8 @@ def _get_stack(fields: dict[str, Any]) -> StackId:
 
 
 def _render_request(payload: dict[str, Any]) -> Iterator[str]:
-    actor, approvals = payload["requestedBy"], payload["decide"]["approvals"]
+    actor = payload["requestedBy"]
+    approvals = payload["decide"]["approvals"]
     place = f"{payload['region']}, account {payload['account'] or 'unknown'}"
     title = "REOPENS ACCESS. Revert" if payload.get("reopensAccess") else "Revert"
     yield f"{title} in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"

@@ -33,7 +33,8 @@ class ConfirmationRecorder:
         if result.status is not RevertStatus.UNCONFIRMED:
             return result
         now = datetime.now(UTC)
-        due_at = format_timestamp(now + (_UPDATE_TIME if result.is_in_progress else _PROPAGATION_TIME))
+        wait = _UPDATE_TIME if result.is_in_progress else _PROPAGATION_TIME
+        due_at = format_timestamp(now + wait)
         reverts = [
             UnconfirmedRevert(
                 logical_id=job.logical_id, path=path, applied_at=format_timestamp(now), due_at=due_at
@@ -46,6 +47,7 @@ class ConfirmationRecorder:
         return result.add_note(result.status, advice)
 
     def _save(self, reverts: list[UnconfirmedRevert]) -> str:
+        """Store the reverts. Return why that failed, or ""."""
         if not self._control.has_bucket:
             return "no control bucket was found"
         try:

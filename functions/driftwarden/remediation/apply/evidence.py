@@ -1,6 +1,7 @@
 """Decide from a live read whether planned items are reverted.
 
-An item also drops out of a new plan if an acceptance, a rule or another stack now covers its live value.
+That an item is missing from a new plan proves nothing. It is also missing if an acceptance, a rule or
+another stack now covers its live value.
 """
 
 from __future__ import annotations
@@ -27,8 +28,11 @@ def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None)
         items: Changes and removals of one resource.
         result: An evaluated scan of that resource, or None if the stack no longer has it.
     """
-    answers = (_check_item(item, result) for item in items)
-    return next((answer for answer in answers if not answer.is_yes), YES)
+    for item in items:
+        answer = _check_item(item, result)
+        if not answer.is_yes:
+            return answer
+    return YES
 
 
 def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | None) -> list[PlanItem]:
@@ -36,28 +40,30 @@ def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | Non
 
     An eventually consistent API can return that value again. Any other value is a new edit, and gives [].
     """
-    live = (
-        {finding.path: finding.live for finding in result.findings if not finding.suppression}
-        if result
-        else {}
-    )
+    if result is None:
+        return []
+
+    live = {finding.path: finding.live for finding in result.findings if not finding.suppression}
     pending = [item for item in items if not _check_item(item, result).is_yes]
-    is_stale = all(
-        item.path_segments in live
-        and strip_fingerprints(live[item.path_segments]) == strip_fingerprints(item.live)
-        for item in pending
-    )
-    return pending if is_stale else []
+    for item in pending:
+        if item.path_segments not in live:
+            return []
+        if strip_fingerprints(live[item.path_segments]) != strip_fingerprints(item.live):
+            return []
+    return pending
 
 
 def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     path: Path = item.path_segments
     if result is None or result.live is None or result.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
-    before, after = strip_fingerprints(item.live), strip_fingerprints(item.recorded)
+    before = strip_fingerprints(item.live)
+    after = strip_fingerprints(item.recorded)
     for finding in result.findings:
         if _contradicts(finding, path, before, after):
-            cause = f"is now {format_suppression(finding.suppression)}" if finding.suppression else "differs"
+            cause = "differs"
+            if finding.suppression:
+                cause = f"is now {format_suppression(finding.suppression)}"
             return Answer.no(f"{item.path} was not reverted: its live value {cause}")
     resource_type = result.record.resource_type
     live = result.select_copy(get_target(path)).live
@@ -79,10 +85,12 @@ def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
         return bool(live != after)
 
     def narrow(value: Any, outer: Path, inner: Path) -> Any:
+        """Return the part at the path `inner` of a value that is at the path `outer`."""
         root = replace_element(finding.resource_type, {}, outer, value)
         return get_element(finding.resource_type, root, inner)
 
     if len(finding.path) < len(path):
         return bool(finding.suppression and narrow(live, finding.path, path) != after)
     # The plan leaves out the elements that were already suppressed.
-    return bool(narrow(before, path, finding.path) == live != narrow(after, path, finding.path))
+    is_unchanged = live == narrow(before, path, finding.path)
+    return bool(is_unchanged and live != narrow(after, path, finding.path))

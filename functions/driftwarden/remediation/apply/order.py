@@ -17,6 +17,7 @@ from driftwarden.resources.registry import find_recreation
 J = TypeVar("J")
 R = TypeVar("R")
 _Item: TypeAlias = tuple[str, Path]
+"""The logical id and the printed path of a plan item."""
 
 
 def add_revert_dependencies(
@@ -28,8 +29,13 @@ def add_revert_dependencies(
         if rule := find_recreation(records[name].resource_type):
             required = (other.logical_id for other in rule.requires(records[name], context))
             records[name] = replace(records[name], dependencies=(*records[name].dependencies, *required))
-    pairs = {(name, other) for (name, _), items in put_backs.items() for other, _ in items}
-    for name, first in sorted(pair for pair in pairs if pair[0] != pair[1]):
+
+    pairs: set[tuple[str, str]] = set()
+    for (name, _), items in put_backs.items():
+        pairs.update((name, first) for first, _ in items if first != name)
+
+    # The resource `first` has a put-back for which a removal from the resource `name` waits.
+    for name, first in sorted(pairs):
         # In the template, a policy depends on its role. Keeping that order too would make a cycle.
         kept = [
             other
@@ -76,7 +82,9 @@ def _find_transitive_dependencies(name: str, records: Mapping[str, ResourceState
     pending = [name]
     while pending:
         record = records.get(pending.pop())
-        unvisited = set(record.dependencies) - dependencies if record else set()
+        if record is None:
+            continue
+        unvisited = set(record.dependencies) - dependencies
         dependencies |= unvisited
         pending.extend(unvisited)
     return dependencies
@@ -101,7 +109,8 @@ def run_in_dependency_order(
     with _open_pool(concurrency, stop) as pool:
         running: dict[Future[R], str] = {}
         while order.is_active():
-            running |= {pool.submit(work, jobs[name]): name for name in sorted(order.get_ready())}
+            for name in sorted(order.get_ready()):
+                running[pool.submit(work, jobs[name])] = name
             finished, _ = wait(running, return_when=FIRST_COMPLETED)
             for future in finished:
                 results.append(future.result())

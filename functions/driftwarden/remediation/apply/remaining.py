@@ -30,22 +30,27 @@ class RemainingDrift(ExtensibleModel):
 
 def list_remaining_drift(findings: Iterable[Finding]) -> list[RemainingDrift]:
     """Return the findings that are not suppressed, most severe first."""
-    entries = (
-        RemainingDrift(
-            id=finding.id,
-            logical_id=finding.logical_id,
-            path=format_path(finding.path),
-            severity=finding.severity.level,
-            reason=finding.severity.reason,
-            live=_format_live_value(finding),
-        )
-        for finding in findings
-        if not finding.suppression
-    )
+    entries = [_build_entry(finding) for finding in findings if not finding.suppression]
     return sorted(entries, key=lambda entry: (entry.severity.rank, entry.logical_id, entry.path))
+
+
+def _build_entry(finding: Finding) -> RemainingDrift:
+    return RemainingDrift(
+        id=finding.id,
+        logical_id=finding.logical_id,
+        path=format_path(finding.path),
+        severity=finding.severity.level,
+        reason=finding.severity.reason,
+        live=_format_live_value(finding),
+    )
 
 
 def _format_live_value(finding: Finding) -> str:
     if finding.live is ABSENT:
-        return "not set" if finding.path else "deleted"
-    return format_excerpt_pair(None if finding.expected is ABSENT else finding.expected, finding.live)[1]
+        if finding.path:
+            return "not set"
+        return "deleted"
+
+    expected = None if finding.expected is ABSENT else finding.expected
+    _, live_excerpt = format_excerpt_pair(expected, finding.live)
+    return live_excerpt

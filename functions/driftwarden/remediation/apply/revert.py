@@ -93,12 +93,16 @@ class Reverter:
         """
         jobs = build_jobs(plan, only, removals)
         control = self.store.control
-        lock = control.lock(plan.ref, LockOperation.REVERT, self.plan_id) if control.has_bucket else None
+        lock = None
+        if control.has_bucket:
+            lock = control.lock(plan.ref, LockOperation.REVERT, self.plan_id)
+
         with lock or nullcontext():
             state = self.store.load(plan.ref)
             self.store.check_writable(state.ref, state.origin.etag)
             if state.unreadable:
                 raise StateUnreadable(format_unreadable_state(state))
+
             stop = threading.Event()
             worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
             recorder = ConfirmationRecorder(control, plan.ref)
@@ -112,19 +116,24 @@ class Reverter:
                 self.concurrency,
                 on_result,
             )
+
             reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
             self._settle(worker, [job for job in jobs if job.logical_id in reverted])
             return sorted(results, key=lambda result: result.logical_id)
 
     def _settle(self, worker: RevertWorker, jobs: list[RevertJob]) -> None:
         """Clear cdkd's marks on the unsettled properties that AWS confirms as reverted."""
-        scanner, state = worker.scanner, worker.scanner.state
-        settled = {
-            job.logical_id: find_settled(result, job.paths)
-            for job in jobs
-            if (record := state.records[job.logical_id]).unsettled
-            and (result := rescan_resource(scanner, record, self.settings)).live is not None
-        }
+        scanner = worker.scanner
+        state = worker.scanner.state
+        settled = {}
+        for job in jobs:
+            record = state.records[job.logical_id]
+            if not record.unsettled:
+                continue
+            result = rescan_resource(scanner, record, self.settings)
+            if result.live is not None:
+                settled[job.logical_id] = find_settled(result, job.paths)
+
         if worker.lock and any(settled.values()):
             edit = partial(clear_unsettled, settled=settled)
             try:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -65,59 +65,79 @@ class WriteVerifier:
 
         A side effect also counts as a remaining difference if it is new drift or alters unselected drift.
         """
-        values = {key: value for key, value in self.desired.items() if key in self.sent}
-        remaining = [
-            item
-            for item in self._compare(values, after)
-            if item.kind is Kind.MODIFIED and item.path[0] in values
-        ]
-        new = self._compare(self.baseline.values, after)
-        listed = [item.path for item in remaining]
-        if left := [item for item in new if item.path in self.removed and item.path not in listed]:
-            # A removal can leave a value that differs too, such as the one from the snapshot.
-            kept = self._compare(self.baseline.values, self.desired)
-            remaining += [item for item in left if item not in kept]
-        remaining += (
-            item
-            for item in self.from_snapshot
-            if not overlaps(item.path, [other.path for other in remaining])
-            and len(
-                {
-                    repr(get_element(self.record.resource_type, side, item.path))
-                    for side in (self.before, after)
-                }
-            )
-            == 1
-        )
-        # AWS can go on returning a field that no longer applies, which matters only if it is drift.
-        remaining += (
-            Difference(path=item.path, expected=item.value, live=item.live)
-            for item in self.dependents
-            if item.value is not UNKNOWN
-            and get_value(after, item.path) == item.live
-            and (item.value is not ABSENT or overlaps(item.path, [other.path for other in new]))
-            and not overlaps(item.path, [other.path for other in remaining])
-        )
+        remaining = self._list_unapplied_values(after)
+        unapplied_paths = _list_paths(remaining)
+        drift_after = self._compare(self.baseline.values, after)
+        remaining += self._list_unapplied_removals(drift_after, unapplied_paths)
+        for item in self._iter_unchanged_values(after, drift_after):
+            if not overlaps(item.path, _list_paths(remaining)):
+                remaining.append(item)
+
         written = list_written_paths(self.record, self.before, self.desired)
         before = self.before or after  # An attachment that was put back had no values to change.
         effects = find_side_effects(self.record, self.context, before, after, written)
-        drift = [*self.drifted, *(item.path for item in new)]
-        remaining += [e for e in effects if overlaps(e.path, drift) and not overlaps(e.path, listed)]
-        names = ", ".join(format_path(self._redact(effect).path) for effect in effects)
-        message = f"also changed during the update, outside the plan: {names}" if effects else ""
+        drifted_paths = [*self.drifted, *_list_paths(drift_after)]
+        for effect in effects:
+            if overlaps(effect.path, drifted_paths) and not overlaps(effect.path, unapplied_paths):
+                remaining.append(effect)
+
         return WriteCheck(
-            tuple(map(self._redact, remaining)), message, self._is_contradicted(after, remaining)
+            side_effects=self._describe_side_effects(effects),
+            remaining=tuple(map(self._redact, remaining)),
+            is_contradicted=self._is_contradicted(after, remaining),
         )
 
+    def _list_unapplied_values(self, after: Properties) -> list[Difference]:
+        sent = {key: value for key, value in self.desired.items() if key in self.sent}
+        differences = self._compare(sent, after)
+        return [item for item in differences if item.kind is Kind.MODIFIED and item.path[0] in sent]
+
+    def _list_unapplied_removals(self, drift_after: list[Difference], listed: list[Path]) -> list[Difference]:
+        left = [item for item in drift_after if item.path in self.removed and item.path not in listed]
+        if not left:
+            return []
+        # A removal can leave a value that differs too, such as the one from the snapshot.
+        intended = self._compare(self.baseline.values, self.desired)
+        return [item for item in left if item not in intended]
+
+    def _iter_unchanged_values(
+        self, after: Properties, drift_after: list[Difference]
+    ) -> Iterator[Difference]:
+        """Yield the snapshot values and the dependent values that are the same as before the write."""
+        for item in self.from_snapshot:
+            if repr(self._get_element(self.before, item.path)) == repr(self._get_element(after, item.path)):
+                yield item
+
+        for dependent in self.dependents:
+            if dependent.value is UNKNOWN or get_value(after, dependent.path) != dependent.live:
+                continue
+            # AWS can go on returning a field that no longer applies, which matters only if it is drift.
+            if dependent.value is not ABSENT or overlaps(dependent.path, _list_paths(drift_after)):
+                yield dependent.to_difference()
+
+    def _describe_side_effects(self, effects: Sequence[Difference]) -> str:
+        if not effects:
+            return ""
+        names = ", ".join(format_path(self._redact(effect).path) for effect in effects)
+        return f"also changed during the update, outside the plan: {names}"
+
     def _is_contradicted(self, after: Properties, remaining: Sequence[Difference]) -> bool:
-        paths = [item.path for item in remaining]
-        changes = find_side_effects(self.record, self.context, self.before, after, ()) if paths else ()
-        sides = (self.before, unwrap_secrets(self.desired), after)
-        return not all(
-            _is_between(*(get_element(self.record.resource_type, side, change.path) for side in sides))
-            for change in changes
-            if overlaps(change.path, paths)
-        )
+        if not remaining:
+            return False
+
+        paths = _list_paths(remaining)
+        desired = unwrap_secrets(self.desired)
+        for change in find_side_effects(self.record, self.context, self.before, after, ()):
+            if not overlaps(change.path, paths):
+                continue
+            old_value = self._get_element(self.before, change.path)
+            desired_value = self._get_element(desired, change.path)
+            if not _is_between(old_value, desired_value, self._get_element(after, change.path)):
+                return True
+        return False
+
+    def _get_element(self, properties: Properties, path: Path) -> Any:
+        return get_element(self.record.resource_type, properties, path)
 
     def _compare(self, expected: Properties, live: Properties) -> list[Difference]:
         return find_differences(self.record, expected, live, self.context)
@@ -126,12 +146,17 @@ class WriteVerifier:
         return build_finding(difference, self.baseline, self.record)
 
 
+def _list_paths(differences: Sequence[Difference]) -> list[Path]:
+    return [item.path for item in differences]
+
+
 def _is_between(before: Any, desired: Any, after: Any) -> bool:
     """Return whether every part of `after` is old or desired, as when RDS lists both security groups."""
     sides = (before, desired, after)
     if all(isinstance(side, Mapping) for side in sides):
         return all(
-            _is_between(*(side.get(key, ABSENT) for side in sides)) for key in {*before, *desired, *after}
+            _is_between(before.get(key, ABSENT), desired.get(key, ABSENT), after.get(key, ABSENT))
+            for key in {*before, *desired, *after}
         )
     if all(isinstance(side, list) for side in sides):
         keeps_shared = all(item in after for item in before if item in desired)

@@ -11,18 +11,12 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import (
     DriftwardenError,
-    ReadError,
     StateError,
-    UpdateFailed,
-    UpdateInProgress,
-    UpdateNotSupported,
     log_internal_error,
 )
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
-    DeletedResource,
-    LiveResource,
     OtherStacks,
     Outcome,
     Path,
@@ -30,6 +24,7 @@ from driftwarden.core.model import (
     ResourceState,
 )
 from driftwarden.remediation.apply.evidence import check_reverted
+from driftwarden.remediation.apply.sending import ConvergenceWaiter, send_update
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.model.jobs import (
     STATE_CHANGED_REASON,
@@ -50,12 +45,9 @@ from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import CompleteUpdate, add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.dry_run import AccessCheck, redact_update_text
+from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.scope import find_plan_mismatch
 from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
-from driftwarden.remediation.write.writes import apply_update
-from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, rescan_resource
@@ -97,7 +89,8 @@ class RevertWorker:
         try:
             if self.lock:
                 self.lock.check(self.scanner.state.ref)
-            return self._redact(self._report_overlap(self._revert_owned(job)))
+            result = self._revert_owned(job)
+            return self._redact(self._report_overlap(result))
         except DriftwardenError as error:
             return self._redact(job.build_result(RevertStatus.FAILED, str(error)))
         except Exception as error:
@@ -116,7 +109,8 @@ class RevertWorker:
     def _revert_owned(self, job: RevertJob) -> RevertResult:
         """Check ownership again, because the stack lock does not stop other stacks from deploying."""
         context = replace(self.scanner.context, other_stacks=self.refresh_other_stacks())
-        return replace(self, scanner=replace(self.scanner, context=context))._revert_resource(job)
+        worker = replace(self, scanner=replace(self.scanner, context=context))
+        return worker._revert_resource(job)
 
     def _revert_resource(self, job: RevertJob) -> RevertResult:
         record = self.scanner.state.records.get(job.logical_id)
@@ -124,25 +118,26 @@ class RevertWorker:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the stack")
         scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
-            status = (
-                RevertStatus.CHANGED if scanned.resource.outcome is Outcome.DELETED else RevertStatus.FAILED
-            )
-            deleted_reason = "the resource was deleted; a new plan shows how to recreate it"
-            return job.build_result(
-                status,
-                deleted_reason
-                if status is RevertStatus.CHANGED
-                else scanned.resource.reason or "it could not be read",
-            )
+            return _build_unread_result(job, scanned)
+
+        # An item that is no longer a finding must really have its planned value.
         reported = {finding.path for finding in scanned.findings if not finding.suppression}
         unreported = (item for item in job.items if item.path_segments not in reported)
-        if not (answer := check_reverted(unreported, scanned)).is_yes:
-            return job.build_result(
-                RevertStatus.CHANGED if answer.is_no else RevertStatus.FAILED, answer.reason
-            )
-        withheld, selected = _find_withheld(job, scanned), job.paths
-        job = replace(job, paths=job.paths.difference(withheld, self.put_backs.find_blocked(job.logical_id)))
-        result = self._apply(job, scanned) if job.paths else job.build_result(RevertStatus.UNRESOLVABLE)
+        answer = check_reverted(unreported, scanned)
+        if answer.is_no:
+            return job.build_result(RevertStatus.CHANGED, answer.reason)
+        if not answer.is_yes:
+            return job.build_result(RevertStatus.FAILED, answer.reason)
+
+        withheld = _find_withheld(job, scanned)
+        blocked = self.put_backs.find_blocked(job.logical_id)
+        selected = job.paths
+        job = replace(job, paths=selected.difference(withheld, blocked))
+        if job.paths:
+            result = self._apply(job, scanned)
+        else:
+            result = job.build_result(RevertStatus.UNRESOLVABLE)
+
         if result.status.is_applied:
             steps = (step for item in job.items for step in item.follow_ups)
             result = replace(result, follow_ups=tuple(sorted(set(steps))))
@@ -153,12 +148,10 @@ class RevertWorker:
         self, result: RevertResult, scanned: ResourceScanResult, skipped: frozenset[Path]
     ) -> RevertResult:
         """Add the removals that were not sent, because their put-back failed."""
-        reasons, remaining = self.put_backs.find_blocked(result.logical_id), result.remaining
-        unsent = tuple(
-            f
-            for f in scanned.findings
-            if f.path in reasons and (f.path in skipped or f.kind is Kind.ADDITION)
-        )
+        reasons = self.put_backs.find_blocked(result.logical_id)
+        remaining = result.remaining
+        blocked = [finding for finding in scanned.findings if finding.path in reasons]
+        unsent = [finding for finding in blocked if finding.path in skipped or finding.kind is Kind.ADDITION]
         for finding in (*remaining, *unsent):
             if finding.path in reasons:
                 result = result.add_note(RevertStatus.FAILED, reasons[finding.path])
@@ -171,23 +164,29 @@ class RevertWorker:
         desired = self._resolve_step(job, scanned)
         if isinstance(desired, RevertResult):
             return desired
-        entries = job.step.changes if job.step and desired.drifted else ()
+
+        approved: frozenset[Path] = frozenset()
+        if job.step and desired.drifted:
+            approved = job.paths & {change.path_segments for change in job.step.changes}
         desired, removed = self._apply_removals(job, scanned, desired)
         if isinstance(desired, RevertResult):
             return desired
+
         children = select_removals(job, scanned)
         if not desired.drifted and children:
             self.before_write(job.logical_id)
             return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
         if not desired.drifted:
             return self._build_unchanged_result(job, scanned)
-        approved = {entry.path_segments for entry in entries if entry.path_segments in job.paths}
+
         complete = add_dependents(job.resource_type, desired, scanned.live or {})
         mismatch = find_plan_mismatch(scanned, desired.values, approved | removed)
-        if mismatch := mismatch or complete.find_plan_mismatch(job.items):
+        mismatch = mismatch or complete.find_plan_mismatch(job.items)
+        if mismatch:
             return job.build_result(
                 RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
             )
+
         result = self._record(self._write(job, scanned, complete, removed))
         blocked = self.put_backs.find_blocked(job.logical_id)
         children = [child for child in children if child.difference.printed_path not in blocked]
@@ -196,7 +195,8 @@ class RevertWorker:
     def _build_unchanged_result(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
         if self.state_changed:
             return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
-        if not (answer := check_reverted(job.items, scanned)).is_yes:
+        answer = check_reverted(job.items, scanned)
+        if not answer.is_yes:
             return job.build_result(RevertStatus.CHANGED, answer.reason)
         return job.build_result(RevertStatus.REVERTED, "it already has the expected values; nothing was sent")
 
@@ -229,9 +229,11 @@ class RevertWorker:
             planned, refusals = plan_resource(
                 scanned, self.scanner, self.settings, job.paths, self.check_access
             )
-        if refusal := None if planned else job.step.find_refusal(refusals):
+        if planned:
+            return planned.desired
+        if refusal := job.step.find_refusal(refusals):
             return job.build_result(_STATUS_BY_REFUSAL[refusal.kind], refusal.reason)
-        return unchanged if planned is None else planned.desired
+        return unchanged
 
     def _apply_removals(
         self, job: RevertJob, scanned: ResourceScanResult, desired: DesiredProperties
@@ -239,13 +241,14 @@ class RevertWorker:
         """Return `desired` without the approved undeclared values, and their paths."""
         if job.removal is None:
             return desired, frozenset()
-        unlisted = scanned.children.failures if scanned.children else {}
-        if any(item.path_segments[0] in unlisted for item in job.removal.removable):
+        names = (item.path_segments[0] for item in job.removal.removable)
+        if scanned.children and any(name in scanned.children.failures for name in names):
             return job.build_result(RevertStatus.FAILED, scanned.resource.reason), frozenset()
         planned, _ = plan_resource(scanned, self.scanner, self.settings, None, self.check_access)
-        resolved = plan_removal(
-            scanned, self.scanner, self.settings.only, planned.step if planned else None, self.check_access
-        )
+        step = None
+        if planned:
+            step = planned.step
+        resolved = plan_removal(scanned, self.scanner, self.settings.only, step, self.check_access)
         if resolved is None:
             return desired, frozenset()
         if not resolved.removal.matches(job.removal):
@@ -265,9 +268,12 @@ class RevertWorker:
             return job.build_result(RevertStatus.FAILED, "it could not be read")
         desired = complete.desired
         target = replace(scanned.record, properties={**scanned.record.properties, **desired.values})
+        clients = self.clients
+        if self.get_write_clients:
+            clients = self.get_write_clients(target, scanned.live)
         update = UpdateContext(
             scanned.read_context,
-            clients=self.get_write_clients(target, scanned.live) if self.get_write_clients else self.clients,
+            clients=clients,
             desired=unwrap_secrets(desired.values),
             live=scanned.live,
             drifted=desired.drifted,
@@ -277,27 +283,12 @@ class RevertWorker:
             pause=self.pause,
             check_stack=self.check_stack,
         )
+
         self.before_write(job.logical_id)
-        sent = job.build_result(RevertStatus.UNCONFIRMED)
-        try:
-            apply_update(update)
-        except UpdateNotSupported as error:
-            return job.build_result(
-                RevertStatus.UPDATE_NOT_SUPPORTED,
-                redact_update_text(str(error), update, scanned.resolved_baseline),
-            )
-        except UpdateInProgress as error:
-            sent = replace(sent, reason=str(error), is_in_progress=True)
-        except (UpdateFailed, ReadError) as error:
-            sent = sent.add_note(
-                RevertStatus.FAILED, redact_update_text(str(error), update, scanned.resolved_baseline)
-            )
-        except ResourceDeletedError:
-            sent = sent.add_note(RevertStatus.FAILED, "the resource was deleted")
-        if not (update.requests or update.withheld or sent.status is RevertStatus.FAILED):
-            # Without a request there is nothing to wait for.
-            reason = f"no request can make this change, so nothing was sent; {RESTORE_BY_HAND}"
-            sent = job.build_result(RevertStatus.NOT_CONVERGED, reason)
+        sent = send_update(job, update, scanned.resolved_baseline)
+        if sent.status is RevertStatus.UPDATE_NOT_SUPPORTED:
+            return sent
+
         verifier = WriteVerifier(
             record=scanned.record,
             baseline=scanned.resolved_baseline,
@@ -314,62 +305,33 @@ class RevertWorker:
                 if item.printed_path in job.paths and is_from_snapshot(scanned, item)
             ),
         )
-        result = self._verify(job, verifier, sent, scanned.read_context.skipped_targets)
+        waiter = ConvergenceWaiter(self.scanner, self.timeouts.verify_delays, self.pause)
+        result = waiter.wait(job, verifier, sent, scanned.read_context.skipped_targets)
         return _add_withheld(result, update.withheld)
 
     def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
         """Return the lists that only lose elements which replace nothing and protect nothing."""
         safeguards = SafeguardFinder(scanned, self.scanner)
         selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
-        return frozenset(str(item.path[0]) for item in selected) - {
-            str(item.path[0])
-            for item in selected
-            if item.parent is None
-            or self.put_backs.dependencies.get((job.logical_id, item.printed_path)) != []
-            or safeguards.find(item)
-        }
-
-    def _verify(
-        self, job: RevertJob, verifier: WriteVerifier, sent: RevertResult, skipped_targets: frozenset[str]
-    ) -> RevertResult:
-        """Read the resource until it converges. If the write failed or its wait timed out, read it once."""
-        access, records = self.scanner.access, self.scanner.state.records
-        result = sent
-        for delay in self.timeouts.verify_delays[: 1 if sent.reason else None]:
-            self.pause(delay)
-            read = create_read_context(verifier.record, access, records, verifier.baseline.template_values)
-            read.skipped_targets = skipped_targets
-            after = run_read(read)
-            if isinstance(after, DeletedResource):
-                # An attachment that was just put back may not be visible yet.
-                deleted = job.build_result(RevertStatus.FAILED, "the resource was deleted")
-                result = deleted if verifier.before else sent
-            elif isinstance(after, LiveResource):
-                check = verifier.verify(after.properties)
-                if not check.remaining:
-                    return job.build_result(RevertStatus.REVERTED, check.side_effects)
-                status = RevertStatus.NOT_CONVERGED if check.is_contradicted else sent.status
-                fallback = "AWS returns a value that was not sent" if check.is_contradicted else ""
-                result = sent.add_note(status, check.side_effects or fallback)
-                result = replace(result, remaining=check.remaining)
-            elif result.status is RevertStatus.UNCONFIRMED:
-                cause = getattr(after, "reason", "") or "AWS did not respond"
-                result = sent.add_note(sent.status, f"it could not be read again: {cause}")
-        return result
+        names = {str(item.path[0]) for item in selected}
+        for item in selected:
+            is_element = item.parent is not None
+            # Only removals have an entry. An empty one waits for no put-back.
+            replaces_nothing = self.put_backs.dependencies.get((job.logical_id, item.printed_path)) == []
+            if not is_element or not replaces_nothing or safeguards.find(item):
+                names.discard(str(item.path[0]))
+        return frozenset(names)
 
     def _redact(self, result: RevertResult) -> RevertResult:
         """Redact again, because a concurrent worker may have learned another secret."""
         redactor = self.scanner.resolver.redactor
-        remaining = tuple(
-            replace(
-                f,
-                path=redactor.redact_path(f.path),
-                expected=redactor.redact(f.expected),
-                live=redactor.redact(f.live),
-            )
-            for f in result.remaining
-        )
-        return replace(result, reason=redactor.redact_text(result.reason), remaining=remaining)
+        remaining = []
+        for finding in result.remaining:
+            path = redactor.redact_path(finding.path)
+            expected = redactor.redact(finding.expected)
+            live = redactor.redact(finding.live)
+            remaining.append(replace(finding, path=path, expected=expected, live=live))
+        return replace(result, reason=redactor.redact_text(result.reason), remaining=tuple(remaining))
 
 
 _STATUS_BY_REFUSAL: Final = {
@@ -381,6 +343,13 @@ _STATUS_BY_REFUSAL: Final = {
     RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
 }
 """The status of a planned step that is refused at execution time."""
+
+
+def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+    if scanned.resource.outcome is Outcome.DELETED:
+        reason = "the resource was deleted; a new plan shows how to recreate it"
+        return job.build_result(RevertStatus.CHANGED, reason)
+    return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "it could not be read")
 
 
 def _find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[Path, str]:

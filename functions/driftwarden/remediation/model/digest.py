@@ -34,12 +34,14 @@ def compute_live_digest(
     Excludes what changes without an edit: service-written values, autoscaled values and list order.
     """
     rules = get_type_rules(record.resource_type)
-    for name in ("ManagedPolicyArns", "Policies") if record.resource_type.startswith("AWS::IAM::") else ():
+    if record.resource_type.startswith("AWS::IAM::"):
         # Skip the policies of other resources, which the same revert may put back first.
-        if owner := rules.owned_by.get((name,)):
-            owned = list(owner(record, context))
-            own = [item for item in list_or_empty(live.get(name)) if not _is_owned(item, owned)]
-            live = {**live, name: own}
+        for name in ("ManagedPolicyArns", "Policies"):
+            if find_owned := rules.owned_by.get((name,)):
+                of_others = list(find_owned(record, context))
+                own = [item for item in list_or_empty(live.get(name)) if not _is_owned(item, of_others)]
+                live = {**live, name: own}
+
     skipped = rules.service_written.union(rules.schema.read_only, get_autoscaled_paths(record, context))
     masked = {key: mask_value((key,), value, baseline, record) for key, value in live.items()}
     return compute_digest(_drop_volatile(masked, (), skipped))
@@ -52,7 +54,13 @@ def compute_values_digest(differences: Iterable[Difference]) -> str:
 
 
 def _is_owned(item: Any, owned: list[Any]) -> bool:
-    return any(match(item) if isinstance(match, MatchByField) else match == item for match in owned)
+    for match in owned:
+        if isinstance(match, MatchByField):
+            if match(item):
+                return True
+        elif match == item:
+            return True
+    return False
 
 
 def _drop_volatile(value: Any, pattern: tuple[str, ...], skipped: frozenset[tuple[str, ...]]) -> Any:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Final, Self
 
@@ -43,7 +44,8 @@ class RevertResult:
     def add_note(self, status: RevertStatus, text: str) -> Self:
         """Return the result with `text` added to its reason, and the worse of the two statuses."""
         worst = max(self.status, status, key=_STATUS_ORDER.index)
-        return replace(self, status=worst, reason="; ".join(filter(None, (self.reason, text))))
+        reason = "; ".join(part for part in (self.reason, text) if part)
+        return replace(self, status=worst, reason=reason)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +64,11 @@ class RevertJob:
     @property
     def items(self) -> list[PlanItem]:
         """The selected changes and removals."""
-        planned = [*(self.step.changes if self.step else ()), *(self.removal.items if self.removal else ())]
+        planned: list[PlanItem] = []
+        if self.step:
+            planned += self.step.changes
+        if self.removal:
+            planned += self.removal.items
         return [item for item in planned if item.path_segments in self.paths]
 
     def build_result(self, status: RevertStatus, reason: str = "") -> RevertResult:
@@ -76,21 +82,26 @@ def build_jobs(
     plan: PlanContent, only: ResourceSelector | None, removals: ResourceSelector | None
 ) -> list[RevertJob]:
     """Return one job per selected resource, sorted by logical id. A None selector selects nothing."""
-    steps = {step.logical_id: step for step in plan.resources}
-    entries = {entry.logical_id: entry for entry in plan.removals}
-    jobs = []
-    for name in sorted(steps.keys() | entries.keys()):
-        step, removal = steps.get(name), entries.get(name)
-        changed = [item for item in step.changes if item.is_selected(name, only)] if step else []
-        removed = [item for item in removal.removable if item.is_selected(name, removals)] if removal else []
-        if changed or removed:
-            jobs.append(
-                RevertJob(
-                    logical_id=name,
-                    resource_type=(step or entries[name]).type,
-                    step=step if changed else None,
-                    removal=removal if removed else None,
-                    paths=frozenset(item.path_segments for item in (*changed, *removed)),
-                )
-            )
-    return jobs
+    jobs: dict[str, RevertJob] = {}
+    for step in plan.resources:
+        name = step.logical_id
+        if paths := _select_paths(name, step.changes, only):
+            jobs[name] = RevertJob(logical_id=name, resource_type=step.type, step=step, paths=paths)
+
+    for removal in plan.removals:
+        name = removal.logical_id
+        paths = _select_paths(name, removal.removable, removals)
+        if not paths:
+            continue
+        if job := jobs.get(name):
+            jobs[name] = replace(job, removal=removal, paths=job.paths | paths)
+        else:
+            jobs[name] = RevertJob(logical_id=name, resource_type=removal.type, removal=removal, paths=paths)
+
+    return [jobs[name] for name in sorted(jobs)]
+
+
+def _select_paths(
+    logical_id: str, items: Iterable[PlanItem], selector: ResourceSelector | None
+) -> frozenset[Path]:
+    return frozenset(item.path_segments for item in items if item.is_selected(logical_id, selector))

@@ -84,10 +84,14 @@ class DependentChange(ExtensibleModel):
     def description(self) -> str:
         """One line with the change and its reason."""
         given = self.model_fields_set
-        before = f" (now {format_excerpt(self.from_)})" if "from_" in given else ""
+        before = ""
+        if "from_" in given:
+            before = f" (now {format_excerpt(self.from_)})"
         if "to" in given:
             return f"also sets {self.path}{before} to {format_excerpt(self.to)}, because {self.reason}"
-        return f"also {'removes' if before else 'changes'} {self.path}{before}, because {self.reason}"
+        if before:
+            return f"also removes {self.path}{before}, because {self.reason}"
+        return f"also changes {self.path}, because {self.reason}"
 
 
 class PlanItem(ExtensibleModel):
@@ -130,12 +134,16 @@ class PlanItem(ExtensibleModel):
     @property
     def live(self) -> Any:
         """The live value, or ABSENT."""
-        return self.from_ if "from_" in self.model_fields_set else ABSENT
+        if "from_" not in self.model_fields_set:
+            return ABSENT
+        return self.from_
 
     @property
     def recorded(self) -> Any:
         """The value after the revert, or ABSENT."""
-        return self.to if "to" in self.model_fields_set else ABSENT
+        if "to" not in self.model_fields_set:
+            return ABSENT
+        return self.to
 
     @property
     def path_segments(self) -> RedactedPath:
@@ -145,18 +153,24 @@ class PlanItem(ExtensibleModel):
     @property
     def rank(self) -> int:
         """Sort order; 0 is the most severe."""
-        return self.severity.rank if self.severity else len(SeverityLevel)
+        if self.severity:
+            return self.severity.rank
+        return len(SeverityLevel)
 
     @property
     def notes(self) -> list[str]:
         """The lines that explain the item's severity."""
-        return [f"[{self.severity.upper()}] {self.reason}", *self.details] if self.severity else []
+        if not self.severity:
+            return []
+        return [f"[{self.severity.upper()}] {self.reason}", *self.details]
 
     def is_selected(self, logical_id: str, selector: ResourceSelector | None) -> bool:
         """Return whether a selector applies this item. None selects nothing."""
         if selector is None:
             return False
-        return (selector.names if self.safeguard else selector.covers)(logical_id, self.path_segments)
+        if self.safeguard:
+            return selector.names(logical_id, self.path_segments)
+        return selector.covers(logical_id, self.path_segments)
 
 
 class PlannedChange(PlanItem):
@@ -229,7 +243,10 @@ class PlannedResource(_PlanEntry):
     def find_refusal(self, refusals: Iterable[RefusedResource]) -> RefusedResource | None:
         """Return the first of a later plan's refusals that concerns the resource or one of these changes."""
         paths = {change.path for change in self.changes}
-        return next((r for r in refusals if not r.changes or paths & {c.path for c in r.changes}), None)
+        for refusal in refusals:
+            if not refusal.changes or any(change.path in paths for change in refusal.changes):
+                return refusal
+        return None
 
 
 class RefusedResource(_PlanEntry):
@@ -372,4 +389,6 @@ def sort_by_severity(entries: Iterable[_Ranked]) -> tuple[_Ranked, ...]:
 
 
 def _get_sort_key(entry: PlanItem | _PlanEntry) -> tuple[int, str]:
-    return entry.rank, entry.path if isinstance(entry, PlanItem) else entry.logical_id
+    if isinstance(entry, PlanItem):
+        return entry.rank, entry.path
+    return entry.rank, entry.logical_id

@@ -39,15 +39,19 @@ _COMMON_ACTIONS: Final = (
 
 def list_default_types() -> tuple[str, ...]:
     """Return the types for which the registry declares service calls, for themselves or their children."""
-    return tuple(
-        spec.name for spec in list_types() if spec.has_reader or spec.writes or find_parent_type(spec.name)
-    )
+    names = []
+    for spec in list_types():
+        if spec.has_reader or spec.writes or find_parent_type(spec.name):
+            names.append(spec.name)
+    return tuple(names)
 
 
 def list_s3_sources(resource_type: str) -> list[str]:
     """Return the properties of a type that locate a definition in S3. Reading it needs `ASSET_READS`."""
     spec = get_declaration(resource_type)
-    return [name for item in (spec.expansions if spec else ()) for name in item.s3_sources]
+    if spec is None:
+        return []
+    return [name for item in spec.expansions for name in item.s3_sources]
 
 
 def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
@@ -68,7 +72,9 @@ def list_read_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
 def list_handler_read_actions(resource_type: str) -> tuple[str, ...]:
     """Return the read handler's permissions from the type's registry schema, or () if unknown."""
     schema = get_schema(resource_type)
-    return schema.read_actions if schema else ()
+    if not schema:
+        return ()
+    return schema.read_actions
 
 
 def list_batch_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
@@ -130,45 +136,47 @@ def build_read_session_policy(
     Returns:
         The policy as JSON, or "" if it does not fit or a handler's permissions are unknown.
     """
-    types, handler_actions = (
-        tuple(resource_types),
-        {name: list_handler_read_actions(name) for name in by_cloud_control},
-    )
+    types = tuple(resource_types)
+    handler_actions = {name: list_handler_read_actions(name) for name in by_cloud_control}
     if not all(handler_actions.values()):
         return ""
-    services: dict[str, list[str]] = {}
-    for action in {
-        *list_read_actions(types),
-        *list_batch_actions(types),
-        *_COMMON_ACTIONS,
-        *extra_actions,
-        *(ASSET_READS if "AWS::Lambda::Function" in types or any(map(list_s3_sources, types)) else ()),
-        CLOUD_CONTROL_READ,
-    }:
-        services.setdefault(action.partition(":")[0], []).append(action)
-    for service in {action.partition(":")[0] for actions in handler_actions.values() for action in actions}:
-        services[service] = [f"{service}:*"]
-    by_length = sorted(services, key=lambda name: sum(map(len, services[name])), reverse=True)
-    for longest in [None, *by_length]:
-        if longest:
-            services[longest] = [f"{longest}:*"]
-        allowed = sorted(action for actions in services.values() for action in actions)
-        statement = {"Effect": "Allow", "Action": allowed, "Resource": "*"}
-        policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
-        if len(policy) <= MAX_SESSION_POLICY_CHARS:
-            return policy
-    return ""
+
+    actions = {*list_read_actions(types), *list_batch_actions(types), *_COMMON_ACTIONS, *extra_actions}
+    if "AWS::Lambda::Function" in types or any(map(list_s3_sources, types)):
+        actions.update(ASSET_READS)
+    actions.add(CLOUD_CONTROL_READ)
+
+    by_service: dict[str, list[str]] = {}
+    for action in actions:
+        by_service.setdefault(action.partition(":")[0], []).append(action)
+    for service in {action.partition(":")[0] for listed in handler_actions.values() for action in listed}:
+        by_service[service] = [f"{service}:*"]
+
+    longest_first = sorted(by_service, key=lambda name: sum(map(len, by_service[name])), reverse=True)
+    policy = _format_read_policy(by_service)
+    while len(policy) > MAX_SESSION_POLICY_CHARS:
+        if not longest_first:
+            return ""
+        service = longest_first.pop(0)
+        by_service[service] = [f"{service}:*"]
+        policy = _format_read_policy(by_service)
+    return policy
+
+
+def _format_read_policy(actions_by_service: dict[str, list[str]]) -> str:
+    allowed = sorted(action for actions in actions_by_service.values() for action in actions)
+    statement = {"Effect": "Allow", "Action": allowed, "Resource": "*"}
+    return json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
 
 
 def list_called_services() -> frozenset[str]:
     """Return the boto3 names of all services that declared types may call."""
     supplements = (spec.supplement for spec in list_types() if spec.supplement)
-    return frozenset(
-        request.service or spec.service
-        for spec in (*list_types(), *supplements, *_iter_child_specs(list_default_types()))
-        if spec.service
-        for request in _list_requests(spec)
-    )
+    services: set[str] = set()
+    for spec in (*list_types(), *supplements, *_iter_child_specs(list_default_types())):
+        if spec.service:
+            services.update(request.service or spec.service for request in _list_requests(spec))
+    return frozenset(services)
 
 
 def _list_requests(spec: ResourceType) -> tuple[Call | BatchRead | Write, ...]:
@@ -180,16 +188,25 @@ def _list_writes(spec: ResourceType) -> list[Write]:
 
 
 def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
+    """Yield the declarations whose calls read or write these types."""
     for name in resource_types:
-        spec = find_service_reader(name)
-        if spec is not None or should_read(name):
-            yield spec or CLOUD_CONTROL_TYPE
-        if spec is None and (declaration := get_declaration(name)):
-            yield from filter(None, (declaration if declaration.all_writes else None, declaration.supplement))
+        if spec := find_service_reader(name):
+            yield spec
+            continue
+
+        if should_read(name):
+            yield CLOUD_CONTROL_TYPE
+        if declaration := get_declaration(name):
+            if declaration.all_writes:
+                yield declaration
+            if declaration.supplement:
+                yield declaration.supplement
 
 
 def _iter_child_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
-    return (parent.child_spec for name in resource_types if (parent := find_parent_type(name)))
+    for name in resource_types:
+        if parent := find_parent_type(name):
+            yield parent.child_spec
 
 
 def _get_read_actions(spec: ResourceType) -> set[str]:

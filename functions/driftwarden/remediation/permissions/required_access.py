@@ -32,6 +32,11 @@ class Access(NamedTuple):
     roles: set[str]
 
 
+class _HandlerWrites(NamedTuple):
+    actions: set[str]
+    sends_whole_resource: bool
+
+
 def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]], set[str]]) -> Access:
     """Return the access without which a finished dry run would be denied.
 
@@ -47,25 +52,29 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
         access.roles.update(find_passed_roles([request.params]), restored & {*iter_strings(request.params)})
         if request.operation == "AddRoleToInstanceProfile":
             access.roles.add(request.params["RoleName"])
+
     for name, actions in _iter_dependent_actions(update):
         access.actions.update(a for a in actions - {PASS_ROLE} if not a.startswith(_RESOURCE_POLICY_SERVICES))
         if PASS_ROLE in actions:
             access.roles.update(_find_indirect_roles(update, name) or ())
+
     for name, schema in _iter_handled(update):
-        writes, passes_roles = _select_handler_writes(schema, name)
+        writes = _select_handler_writes(schema, name)
         access.actions.update(filter(is_read_action, _list_own(schema, schema.read_actions)))
-        access.actions.update(writes if find_missing(writes) == writes else ())
+        if find_missing(writes.actions) == writes.actions:
+            access.actions.update(writes.actions)
         if PASS_ROLE in schema.update_actions:
-            sent = {name, *(update.desired if passes_roles else ())} - {
-                p[0] for p in schema.create_only if not p[1:]
-            }
+            sent = {name}
+            if writes.sends_whole_resource:
+                sent.update(update.desired)
+            sent -= {path[0] for path in schema.create_only if len(path) == 1}
             access.roles.update(find_passed_roles({key: update.desired.get(key)} for key in sent))
     return access
 
 
 def list_possible_access(update: UpdateContext) -> dict[str, Access]:
     """Return, by property, the access whose need depends on something that a scan does not read."""
-    possible = {name: _select_handler_writes(schema, name)[0] for name, schema in _iter_handled(update)}
+    possible = {name: _select_handler_writes(schema, name).actions for name, schema in _iter_handled(update)}
     for name, actions in _iter_dependent_actions(update):
         if not any(map(_CUSTOMER_KEY.search, iter_strings(update.desired[name]))):
             actions.difference_update([action for action in actions if action.startswith("kms:")])
@@ -87,8 +96,9 @@ def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
     named = [
         record.properties for record in update.read_context.siblings.values() if record.physical_id in ids
     ]
-    is_known = named and "IamInstanceProfile" not in str(named)
-    return find_passed_roles(named) if is_known else None
+    if not named or "IamInstanceProfile" in str(named):
+        return None
+    return find_passed_roles(named)
 
 
 def _iter_handled(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
@@ -100,7 +110,7 @@ def _iter_handled(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
         )
 
 
-def _select_handler_writes(schema: TypeSchema, name: str) -> tuple[set[str], bool]:
+def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
     """Return the actions with which a handler may write a property, and whether they send the whole resource.
 
     A schema lists the actions for all properties together, so they are matched by name:
@@ -109,25 +119,34 @@ def _select_handler_writes(schema: TypeSchema, name: str) -> tuple[set[str], boo
     writes = {a for a in _list_own(schema, schema.update_actions) if not is_read_action(a)}
     tagging = {action for action in writes if re.search("Tag|Untag", action)}
     if tagging and is_tag_property(name):
-        return tagging, False
+        return _HandlerWrites(tagging, sends_whole_resource=False)
+
     type_words = _split_words(schema.name.rpartition(":")[2]) | _GENERIC_WORDS
-    subjects = {a: _split_words(re.sub(r".*:[A-Z]+[a-z]*", "", a)) - type_words for a in writes - tagging}
-    # `CreateLoadBalancerPolicy` writes `Policies`, but not `AccessLoggingPolicy`.
-    updates, named = (
-        {a for a in subjects if not re.search(":(Create|Delete)", a)},
-        _split_words(name) - type_words,
-    )
-    specific = {
-        a for a, words in subjects.items() if words and (words <= named if a in updates else words == named)
-    }
-    general = {action for action in updates if not subjects[action]}
-    return specific or general or {*subjects}, not specific
+    property_words = _split_words(name) - type_words
+    specific = set()
+    general = set()
+    for action in writes - tagging:
+        without_verb = re.sub(r".*:[A-Z]+[a-z]*", "", action)
+        action_words = _split_words(without_verb) - type_words
+        if re.search(":(Create|Delete)", action):
+            # `CreateLoadBalancerPolicy` writes `Policies`, but not `AccessLoggingPolicy`.
+            if action_words and action_words == property_words:
+                specific.add(action)
+        elif not action_words:
+            general.add(action)
+        elif action_words <= property_words:
+            specific.add(action)
+
+    if specific:
+        return _HandlerWrites(specific, sends_whole_resource=False)
+    return _HandlerWrites(general or (writes - tagging), sends_whole_resource=True)
 
 
 def _list_own(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
     """Select the actions of the type's own service. Those of others depend on optional features."""
     services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
     named = schema.name.split("::")[1].lower()
+    # Prefer the service in the type's name, and then the one with the most actions.
     own = max(services, key=lambda name: (name.partition("-")[0] in named, services.count(name)), default="")
     return [action for action in actions if action.startswith(f"{own}:")]
 

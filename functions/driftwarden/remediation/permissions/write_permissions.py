@@ -11,7 +11,6 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_WRITES,
     list_default_types,
-    list_handler_read_actions,
     list_removal_actions,
     list_write_actions,
 )
@@ -33,9 +32,9 @@ _DATA_ACTION: Final = re.compile(
 
 def is_read_action(action: str) -> bool:
     """Return whether an IAM action only reads configuration."""
-    return bool(re.fullmatch(READ_ACTION_PATTERN, action, re.IGNORECASE)) and not _DATA_ACTION.fullmatch(
-        action
-    )
+    if _DATA_ACTION.fullmatch(action):
+        return False
+    return bool(re.fullmatch(READ_ACTION_PATTERN, action, re.IGNORECASE))
 
 
 def uses_cloud_control(record: ResourceState, name: str = "") -> bool:
@@ -50,7 +49,9 @@ def list_handler_update_actions(resource_type: str) -> set[str]:
     The registry schema lists the actions for all properties. One update usually needs only some of them.
     """
     schema = get_schema(resource_type)
-    return {*(schema.update_actions if schema else ()), *list_handler_read_actions(resource_type)}
+    if not schema:
+        return set()
+    return {*schema.update_actions, *schema.read_actions}
 
 
 def list_dependent_actions(resource_type: str, names: Collection[str] | None = None) -> set[str]:
@@ -61,12 +62,14 @@ def list_dependent_actions(resource_type: str, names: Collection[str] | None = N
         names: Top-level property names. None selects all properties.
     """
     spec = find_service_reader(resource_type)
-    return {
-        action
-        for path, prop in (spec.properties if spec else {}).items()
-        if names is None or path.partition(".")[0] in names
-        for action in prop.dependent_actions
-    }
+    if spec is None:
+        return set()
+
+    actions: set[str] = set()
+    for path, prop in spec.properties.items():
+        if names is None or path.partition(".")[0] in names:
+            actions.update(prop.dependent_actions)
+    return actions
 
 
 def list_cross_service_reads(resource_type: str) -> set[str]:
@@ -87,18 +90,12 @@ def list_revert_role_actions(resource_types: Collection[str]) -> set[str]:
     """
     declared = resource_types or list_default_types()
     types = resource_types or {*declared, *HANDLER_ACTIONS}
-    indirect = (
-        action
-        for name in types
-        for action in list_dependent_actions(name) | list_handler_update_actions(name)
-    )
-    return {
-        *list_write_actions(declared),
-        *list_removal_actions(declared),
-        *CLOUD_CONTROL_WRITES,
-        *(action for name in types for action in HANDLER_ACTIONS.get(name, ())),
-        *filter(is_read_action, indirect),
-    }
+    actions = {*list_write_actions(declared), *list_removal_actions(declared), *CLOUD_CONTROL_WRITES}
+    for name in types:
+        actions.update(HANDLER_ACTIONS.get(name, ()))
+        indirect = list_dependent_actions(name) | list_handler_update_actions(name)
+        actions.update(filter(is_read_action, indirect))
+    return actions
 
 
 def find_passed_roles(values: Iterable[Mapping[str, Any]]) -> set[str]:

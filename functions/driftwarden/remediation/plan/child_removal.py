@@ -33,17 +33,16 @@ def select_removals(job: RevertJob, scanned: ResourceScanResult) -> list[Additio
     if job.removal is None or scanned.children is None:
         return []
     planned = job.paths & {item.path_segments for item in job.removal.removable}
-    selected = [
-        replace(scanned.children.additions[item.path], difference=item)
-        for item in scanned.differences
-        if item.kind is Kind.ADDITION and not item.suppression and item.printed_path in planned
-    ]
+    selected = []
+    for item in scanned.differences:
+        if item.kind is Kind.ADDITION and not item.suppression and item.printed_path in planned:
+            selected.append(replace(scanned.children.additions[item.path], difference=item))
+
     # Reversed within a collection, so that the API path /a/b is removed before /a.
-    return [
-        addition
-        for _, group in groupby(selected, lambda item: item.collection)
-        for addition in reversed([*group])
-    ]
+    ordered: list[Addition] = []
+    for _, group in groupby(selected, lambda addition: addition.collection):
+        ordered += reversed(list(group))
+    return ordered
 
 
 def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRunner) -> RemovalMethod:
@@ -53,18 +52,21 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
         return RemovalMethod(cannot=f"it is only reported, because {removal}")
     if addition.child is None:
         return RemovalMethod(cannot="its definition could not be read")
-    if removal.refuse and (refusal := removal.refuse(addition.child)):
-        return RemovalMethod(cannot=refusal)
+    if removal.refuse:
+        refusal = removal.refuse(addition.child)
+        if refusal:
+            return RemovalMethod(cannot=refusal)
+
     update = UpdateContext(read.refresh(), clients=None, desired={}, live={}, drifted=frozenset())
     update.read_context.responses["child"] = addition.child
     run = runner.run_writer(update, partial(_send_writes, removal))
     if run.blocker:
-        return RemovalMethod(cannot=run.blocker[1])
-    condition = ", if nothing is attached to it by then" if removal.has_dependents else ""
-    return RemovalMethod(
-        how=" and ".join(run.operations) + condition,
-        warnings=(removal.warning, *run.warnings),
-    )
+        return RemovalMethod(cannot=run.blocker.reason)
+
+    how = " and ".join(run.operations)
+    if removal.has_dependents:
+        how += ", if nothing is attached to it by then"
+    return RemovalMethod(how=how, warnings=(removal.warning, *run.warnings))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,25 +86,27 @@ class ChildRemover:
             try:
                 if self._remove(addition):
                     continue
-                status, problem = RevertStatus.UNCONFIRMED, "AWS still lists it"
+                status = RevertStatus.UNCONFIRMED
+                problem = "AWS still lists it"
             except DriftwardenError as error:
-                status, problem = RevertStatus.FAILED, str(error)
+                status = RevertStatus.FAILED
+                problem = str(error)
             result = result.add_note(status, f"{format_path(addition.difference.printed_path)}: {problem}")
             result = replace(result, remaining=(*result.remaining, self.redact(addition.difference)))
         return result
 
     def _remove(self, addition: Addition) -> bool:
         """Send the removal and return whether the child then disappears from the listing."""
-        collection, child = addition.collection, addition.child
+        collection = addition.collection
+        child = addition.child
         if child is None or isinstance(collection.removal, str):
             raise UpdateFailed("it cannot be removed")
         self.pause(0)  # Raises if the revert was interrupted.
         self._send(collection.removal, child)
         for delay in self.timeouts.verify_delays:
             self.pause(delay)
-            if collection.identify(child) not in map(
-                collection.identify, self.read.refresh().list_children(collection)
-            ):
+            listed = self.read.refresh().list_children(collection)
+            if collection.identify(child) not in map(collection.identify, listed):
                 return True
         return False
 

@@ -9,13 +9,12 @@ from typing import Any, Final, NamedTuple, TypeVar
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, iter_concerns
-from driftwarden.compare.severity.leaf_changes import split_change
 from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json, shorten
+from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.core.selector import ResourceSelector
@@ -29,6 +28,7 @@ from driftwarden.remediation.model.plan import (
     RemovalMethod,
     sort_by_severity,
 )
+from driftwarden.remediation.plan.details import list_details
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.imported import find_import_refusal
 from driftwarden.remediation.safeguards.rules import (
@@ -49,15 +49,14 @@ from driftwarden.secrets.physical_ids import mask_physical_id
 
 _LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"
 _LOSES_DATA: Final = Concern("it loses data")
-_MAX_DETAILS: Final = 20
-_MAX_FIELD_LENGTH: Final = 400
 _Item = TypeVar("_Item", bound=PlanItem)
 
 
 class ItemBuilder:
     """Builds the plan items of one resource. `risks` collects the consequences of applying them.
 
-    An item that the scan's selector `only` names needs no second selection.
+    A safeguard requires that an item is selected by its path. If the scan's selector `only` already has that
+    path, the item gets no safeguard. The `_describe` methods return fields of `PlanItem`, by name.
     """
 
     def __init__(
@@ -72,7 +71,9 @@ class ItemBuilder:
         self._result = result
         self._only = only
         self._scanner = scanner
-        self._account = scanner.context.account_id or ""
+        self._accounts: list[str] = []
+        if scanner.context.account_id:
+            self._accounts.append(scanner.context.account_id)
         self._safeguards = SafeguardFinder(result, scanner, self.deletions)
 
     def is_named(self, difference: Difference) -> bool:
@@ -82,7 +83,9 @@ class ItemBuilder:
     def find_unattached(self) -> str:
         """Return a refusal if a write needs a deleted attachment that is not selected too, or ""."""
         recreation = find_recreation(self._result.record.resource_type)
-        for other in recreation.requires(self._result.record, self._scanner.context) if recreation else ():
+        if recreation is None:
+            return ""
+        for other in recreation.requires(self._result.record, self._scanner.context):
             if not self._only.names(other.logical_id, ()) and self.deletions.is_deleted(other.logical_id):
                 return f"it needs {other.logical_id}, which was deleted; select both, or restore that first"
         return ""
@@ -109,16 +112,16 @@ class ItemBuilder:
     ) -> PlannedChange:
         """Build the item for a revert. `written` is the new value of its top-level property."""
         finding = self._result.redact(difference)
-        safeguards = self._assess(difference, written, dependents, removal=False)
-        fields = self._describe(finding, safeguards) | self._describe_concern(
-            difference, safeguards, dependents
-        )
+        safeguards = self._record_risks(difference, written, dependents, removal=False)
+        fields = self._describe(finding, safeguards)
+        fields |= self._describe_concern(difference, safeguards, dependents)
         fields |= self._describe_dependents(dependents)
         fields |= self._describe_follow_ups(difference)
         fields |= self._rate_snapshot_value(difference, fields, removal=False)
         if not difference.path and not fits_in_excerpt(finding.expected):
             # Nothing else shows an approver to whom a restored policy grants what.
             fields["details"] = (f"writes {format_json(strip_fingerprints(finding.expected))}",)
+
         change = PlannedChange.from_finding(finding, **fields)
         return self._digest_masked_values(change, difference, dependents)
 
@@ -126,22 +129,29 @@ class ItemBuilder:
         self, difference: Difference, method: RemovalMethod, dependents: Sequence[Dependent]
     ) -> PlannedRemoval:
         """Build the item for a removal. `method` must be redacted."""
-        is_replaced = has_replacement(difference) and not method.cannot
         finding = self._result.redact(difference)
-        removed = difference if is_replaced else replace(difference, expected=ABSENT)
-        safeguards = (
-            [] if method.cannot else self._assess(removed, removed.expected, dependents, removal=True)
-        )
+        if has_replacement(difference) and not method.cannot:
+            removed = difference
+            shown = finding
+        else:
+            removed = replace(difference, expected=ABSENT)
+            shown = replace(finding, expected=NO_VALUE)
+
+        safeguards = []
+        if not method.cannot:
+            safeguards = self._record_risks(removed, removed.expected, dependents, removal=True)
         if finding.severity.is_leaked_key:  # It is refused, but someone may detach it by hand.
-            self._assess(removed, ABSENT, (), removal=True)
+            self._record_risks(removed, ABSENT, (), removal=True)
+
         warnings = tuple(text for text in method.warnings if all(text != s.consequence for s in safeguards))
         fields = self._describe(finding, safeguards) | self._describe_dependents(dependents)
         if not method.cannot:
             fields |= self._describe_concern(removed, safeguards, dependents)
             fields |= self._describe_follow_ups(difference)
             fields |= self._rate_snapshot_value(removed, fields, removal=True)
+
         removal = PlannedRemoval.from_finding(
-            finding if is_replaced else replace(finding, expected=NO_VALUE),
+            shown,
             how=method.how,
             cannot=method.cannot,
             warnings=warnings,
@@ -154,7 +164,8 @@ class ItemBuilder:
     ) -> _Item:
         if MASK not in str(item.model_dump(include={"path", "from_", "dependents"})):
             return item
-        return item.set_masked_digest(compute_values_digest([difference, *map(_to_difference, dependents)]))
+        changes = [difference, *(dependent.to_difference() for dependent in dependents)]
+        return item.set_masked_digest(compute_values_digest(changes))
 
     def _rate_snapshot_value(
         self, difference: Difference, fields: Mapping[str, Any], *, removal: bool
@@ -162,9 +173,10 @@ class ItemBuilder:
         """Label a write that relies on the snapshot, and rate it as if the scanner made this edit."""
         if not is_from_snapshot(self._result, difference):
             return {}
-        record, state = self._result.record, self._scanner.state
+        record = self._result.record
+        state = self._scanner.state
         edit = Difference(path=difference.path, expected=difference.live, live=difference.expected)
-        classifier = StackClassifier(state.records, [self._account] if self._account else ())
+        classifier = StackClassifier(state.records, self._accounts)
         rating = classifier.classify(edit, record.resource_type, record.baseline)
         reason = self._scanner.resolver.redactor.redact_text(f"{SNAPSHOT_LABEL}; as an edit: {rating.reason}")
         path = format_path(difference.printed_path)
@@ -173,42 +185,50 @@ class ItemBuilder:
                 logical_id=record.logical_id, path=path, removal=removal, severity=rating.level, reason=reason
             )
         )
-        worse = (
-            {"severity": rating.level, "reason": reason}
-            if rating.level.rank < fields["severity"].rank
-            else {}
-        )
-        return {**worse, "details": (SNAPSHOT_LABEL, *fields.get("details", ()))}
+
+        overrides: dict[str, Any] = {"details": (SNAPSHOT_LABEL, *fields.get("details", ()))}
+        if rating.level.rank < fields["severity"].rank:
+            overrides.update(severity=rating.level, reason=reason)
+        return overrides
 
     def _describe_dependents(self, dependents: Sequence[Dependent]) -> dict[str, Any]:
         changes = []
         for dependent in dependents:
-            is_known = dependent.value is not UNKNOWN
-            finding = self._result.redact(
-                _to_difference(dependent) if is_known else Difference(path=dependent.path)
-            )
+            if dependent.value is UNKNOWN:
+                finding = self._result.redact(Difference(path=dependent.path))
+            else:
+                finding = self._result.redact(dependent.to_difference())
             changes.append(DependentChange.from_finding(finding, dependent.reason))
-        return {"dependents": tuple(changes)} if changes else {}
+        if not changes:
+            return {}
+        return {"dependents": tuple(changes)}
 
     def _describe_follow_ups(self, difference: Difference) -> dict[str, Any]:
-        record, context = self._result.record, self._scanner.context
+        record = self._result.record
+        context = self._scanner.context
         declaration = get_declaration(record.resource_type)
         if declaration is None or declaration.follow_up is None or not difference.path:
             return {}
-        stack, name = _MaskedLookup(context), str(difference.path[0])
+        stack = _MaskedLookup(context)
+        name = str(difference.path[0])
         steps = declaration.follow_up.list_steps(name, stack.mask(record), stack, context.region)
-        return {"follow_ups": tuple(map(self._scanner.resolver.redactor.redact_text, steps))} if steps else {}
+        if not steps:
+            return {}
+        return {"follow_ups": tuple(map(self._scanner.resolver.redactor.redact_text, steps))}
 
-    def _assess(
+    def _record_risks(
         self, difference: Difference, written: Any, dependents: Sequence[Dependent], *, removal: bool
     ) -> list[Safeguard]:
-        record, path = self._result.record, format_path(difference.printed_path)
-        own = (
-            [difference]
-            if difference.path
-            else [Difference(path=(k,), expected=v) for k, v in written.items()]
-        )
-        changes = [*own, *(_to_difference(item) for item in dependents if item.value is not UNKNOWN)]
+        """Add the consequences of a write to `risks`. Return the safeguards that do more than warn."""
+        record = self._result.record
+        path = format_path(difference.printed_path)
+        if difference.path:
+            changes = [difference]
+        else:
+            # A deleted attachment is put back with all its properties.
+            changes = [Difference(path=(name,), expected=value) for name, value in written.items()]
+        changes += _list_known_changes(dependents)
+
         rated = [
             (severity.level, severity.reason)
             for change in changes
@@ -218,6 +238,7 @@ class ItemBuilder:
         rated += ((safeguard.level, safeguard.consequence) for safeguard in safeguards)
         if loses_masked_value(self._result, difference, written):
             rated.append((SeverityLevel.MEDIUM, _LOST_VALUE))
+
         self.risks += (
             PlanRisk(logical_id=record.logical_id, path=path, removal=removal, severity=level, reason=reason)
             for level, reason in rated
@@ -229,10 +250,14 @@ class ItemBuilder:
     ) -> dict[str, Any]:
         # The other safeguards can end during a run, and the item must then still equal the approved one.
         concerns = [Concern(item.reason, reopens_access=True) for item in safeguards if item.reopens_access]
-        for change in (difference, *(_to_difference(d) for d in dependents if d.value is not UNKNOWN)):
-            concerns += self._iter_concerns(change) if change.path else ()
-        first = max(concerns, key=lambda concern: concern.reopens_access, default=None)
-        return {"concern": first.reason, "reopens_access": first.reopens_access} if first else {}
+        for change in (difference, *_list_known_changes(dependents)):
+            if change.path:
+                concerns += self._iter_concerns(change)
+        if not concerns:
+            return {}
+
+        worst = max(concerns, key=lambda concern: concern.reopens_access)
+        return {"concern": worst.reason, "reopens_access": worst.reopens_access}
 
     def _iter_concerns(self, difference: Difference) -> Iterator[Concern]:
         result = self._result
@@ -243,6 +268,7 @@ class ItemBuilder:
             yield _LOSES_DATA
         if difference.severity and difference.severity.rule == "C-TAGABAC":
             yield Concern(difference.severity.reason)
+
         if difference.kind is Kind.ADDITION and not extract_statements(difference.live):
             if difference.path[0] == "Members":
                 yield UNREAD_GROUP
@@ -260,12 +286,13 @@ class ItemBuilder:
             fields["safeguard"] = safeguards[0].reason
         is_long = finding.live is not ABSENT and not fits_in_excerpt(finding.live)
         if is_long and finding.severity.level.is_at_least(SeverityLevel.HIGH):
-            fields["details"] = _list_details(finding, self._account)
+            fields["details"] = list_details(finding, self._accounts)
         return fields
 
 
-def _to_difference(dependent: Dependent) -> Difference:
-    return Difference(path=dependent.path, expected=dependent.value, live=dependent.live)
+def _list_known_changes(dependents: Sequence[Dependent]) -> list[Difference]:
+    """Return the dependent changes, except for those whose new value AWS chooses."""
+    return [dependent.to_difference() for dependent in dependents if dependent.value is not UNKNOWN]
 
 
 class _MaskedLookup(NamedTuple):
@@ -278,59 +305,3 @@ class _MaskedLookup(NamedTuple):
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         return map(self.mask, self.context.find_by_type(*type_names))
-
-
-def _list_details(finding: Finding, account: str) -> tuple[str, ...]:
-    """Return the most severe of the statements or fields in which a long value differs."""
-    whole = Difference(
-        path=finding.path,
-        expected=strip_fingerprints(finding.expected),
-        live=strip_fingerprints(finding.live),
-    )
-    parts = _split_statements(whole) or _split_fields(whole)
-    classifier = StackClassifier({}, [account] if account else ())
-    ranks = {
-        text: classifier.classify(part, finding.resource_type, {}).level.rank for text, part in parts.items()
-    }
-    highest = min(ranks.values())
-    # If no part explains the rating alone, any of them may contribute to it.
-    is_explained = highest <= finding.severity.level.rank
-    texts = [
-        text for text in sorted(ranks, key=ranks.__getitem__) if ranks[text] == highest or not is_explained
-    ]
-    return tuple(texts[:_MAX_DETAILS])
-
-
-def _split_statements(whole: Difference) -> dict[str, Difference]:
-    expected, live = extract_statements(whole.expected), extract_statements(whole.live)
-    path = whole.path[:1]
-    added = {
-        f"added statement {_format_statement(s)}": Difference(path=path, live={"Statement": [s]})
-        for s in live
-        if s not in expected
-    }
-    return added | {
-        f"removed statement {_format_statement(s)}": Difference(path=path, expected={"Statement": [s]})
-        for s in expected
-        if s not in live
-    }
-
-
-def _split_fields(whole: Difference) -> dict[str, Difference]:
-    parts = {}
-    for leaf in split_change(whole):
-        name = format_path(tuple(step for step in leaf.path[len(whole.path) :] if step != "*")) or "value"
-        value = "is not set" if leaf.after is ABSENT else f"is {format_json(leaf.after)}"
-        parts[shorten(f"{name} {value}", _MAX_FIELD_LENGTH)] = Difference(
-            path=leaf.path, expected=leaf.before, live=leaf.after
-        )
-    return parts
-
-
-def _format_statement(statement: Any) -> str:
-    """Only resources are shortened: the one that raises a rating is `*`, which sorts first."""
-    texts = {name: format_json(value) for name, value in statement.items()}
-    return ", ".join(
-        f"{name}: {shorten(text, _MAX_FIELD_LENGTH) if name == 'Resource' else text}"
-        for name, text in texts.items()
-    )

@@ -1,4 +1,7 @@
-"""Revert some copies of a policy that has several targets, and leave the others alone."""
+"""Revert some copies of a policy that has several targets, and leave the others alone.
+
+An `AWS::IAM::Policy` with two roles has two targets. IAM stores a separate copy of the document in each role.
+"""
 
 from __future__ import annotations
 

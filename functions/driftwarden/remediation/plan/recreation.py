@@ -17,11 +17,13 @@ def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> 
     cdkd's capture is not used, because it can contain an edit.
     """
     record = result.record
-    is_deleted = (
-        result.resource.outcome is Outcome.DELETED and record.is_deployed.is_yes and not record.is_missing
-    )
-    if not (is_deleted and result.live is None and find_recreation(record.resource_type)):
+    if result.resource.outcome is not Outcome.DELETED or result.live is not None:
         return result
+    if not record.is_deployed.is_yes or record.is_missing:
+        return result
+    if not find_recreation(record.resource_type):
+        return result
+
     record = replace(record, observed=None)
     baseline = resolve_baseline(record, scanner.state, scanner.resolver)
     return replace(

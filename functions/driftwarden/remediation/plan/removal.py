@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.elements import get_property, has_elements, replace_element
+from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.advice import REPLACE_LEAKED_KEY, RESTORE_BY_HAND
@@ -23,8 +23,8 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.keyed_lists import get_element_name, index_entries
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StackState
-from driftwarden.core.property_paths import get_value, is_within, replace_value
+from driftwarden.core.model import ABSENT, Path, ResourceState, StackState
+from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.plan import (
@@ -37,12 +37,13 @@ from driftwarden.remediation.model.plan import (
 )
 from driftwarden.remediation.plan.child_removal import plan_child_removal
 from driftwarden.remediation.plan.items import ItemBuilder
+from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal, is_initial
 from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
 from driftwarden.remediation.write.dependents import Dependent, add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.dry_run import AccessCheck, DryRun, DryRunner
+from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRun, DryRunner
 from driftwarden.remediation.write.scope import is_removal
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -68,12 +69,12 @@ class ResolvedRemoval:
     """A planned removal with its risks, and its unredacted edits by printed path. Never stored."""
 
     removal: RemovableResource
-    edits: Mapping[Path, _RemovalEdit | _ValueEdit] = field(repr=False)
+    edits: Mapping[Path, RemovalEdit | ValueEdit] = field(repr=False)
     risks: Sequence[PlanRisk]
 
     def apply(self, desired: DesiredProperties, paths: Iterable[Path]) -> DesiredProperties:
         """Return a copy of `desired` without the undeclared values at `paths`."""
-        return _apply_edits(desired, [self.edits[path] for path in paths])
+        return apply_edits(desired, [self.edits[path] for path in paths])
 
 
 def plan_removal(
@@ -87,7 +88,9 @@ def plan_removal(
 
     A value that the resource's `step` already shows as a dependent change is not listed again.
     """
-    shown = [parse_path(item.path) for change in (step.changes if step else ()) for item in change.dependents]
+    shown: list[Path] = []
+    if step:
+        shown = [parse_path(item.path) for change in step.changes for item in change.dependents]
     differences = [item for item in _iter_undeclared(result, scanner) if not is_within(item.path, shown)]
     if not differences or result.resolved_baseline is None or result.read_context is None:
         return None
@@ -98,81 +101,28 @@ def plan_removal(
 
 def _iter_undeclared(result: ResourceScanResult, scanner: ResourceScanner) -> Iterator[Difference]:
     """Yield the differences to remove."""
-    for item in (choose_target(result, scanner, d) for d in result.differences if not d.suppression):
+    for difference in result.differences:
+        if difference.suppression:
+            continue
+        item = choose_target(result, scanner, difference)
         if item.revertible and is_removal(item, result.record):
             yield item
-
-
-@dataclass(frozen=True, slots=True)
-class _RemovalEdit:
-    """Removes elements from a list or map, or any other value entirely."""
-
-    path: Path
-    removed: Any
-    replacement: Any = ABSENT
-    defaults: Sequence[Any] = ()
-    """The elements that replace removed attributes, which cannot be unset."""
-
-    def apply(self, values: Properties) -> Properties:
-        if not isinstance(get_value(values, self.path[:-1]), Mapping):
-            return values
-        edited: Properties = replace_value(values, self.path, self._remove_from(get_value(values, self.path)))
-        return edited
-
-    def _remove_from(self, value: Any) -> Any:
-        rest = _subtract(value, self.removed)
-        if self.defaults:
-            return [*rest, *self.defaults]
-        if rest is not ABSENT and rest != []:
-            return rest
-        return rest if self.replacement is ABSENT else self.replacement
-
-
-@dataclass(frozen=True, slots=True)
-class _ValueEdit:
-    """Overwrites an undeclared value or attribute."""
-
-    resource_type: str
-    path: Path
-    value: Any
-
-    def apply(self, values: Properties) -> Properties:
-        return {**values, **replace_element(self.resource_type, values, self.path, self.value)}
-
-
-def _apply_edits(desired: DesiredProperties, edits: Sequence[_RemovalEdit | _ValueEdit]) -> DesiredProperties:
-    values: Properties = desired.values
-    for edit in edits:
-        values = edit.apply(values)
-    return replace(desired, values=dict(values), drifted=desired.drifted | {str(e.path[0]) for e in edits})
-
-
-def _subtract(value: Any, removed: Any) -> Any:
-    """Return `value` without `removed`. If nothing remains, return [] for a list and ABSENT otherwise."""
-    if isinstance(value, list) and isinstance(removed, list):
-        return [item for item in value if item not in removed]
-    if not (isinstance(value, Mapping) and isinstance(removed, Mapping)) or value == removed:
-        return ABSENT
-    remaining = {
-        key: _subtract(item, removed[key]) if key in removed else item for key, item in value.items()
-    }
-    return {
-        key: item
-        for key, item in remaining.items()
-        if item is not ABSENT and (key not in removed or item != [])
-    }
 
 
 def find_standing_refusal(difference: Difference) -> str:
     """Return why no revert of this stack undoes a difference, or ""."""
     if difference.severity and difference.severity.is_leaked_key:
         return REPLACE_LEAKED_KEY
-    return difference.owner_stack and f"stack {difference.owner_stack} declares it; revert that stack"
+    if difference.owner_stack:
+        return f"stack {difference.owner_stack} declares it; revert that stack"
+    return ""
 
 
 def find_removal_blocker(result: ResourceScanResult, state: StackState) -> str:
     """Return why unusable stored objects prevent removals from a resource, or ""."""
-    return _UNKNOWN_ACCEPTANCES_REASON if state.acceptances_error else result.removal_blocker
+    if state.acceptances_error:
+        return _UNKNOWN_ACCEPTANCES_REASON
+    return result.removal_blocker
 
 
 class _RemovalPlanner:
@@ -193,7 +143,7 @@ class _RemovalPlanner:
         self.scanner = scanner
         self.context = scanner.context
         self.blocker = find_removal_blocker(result, scanner.state)
-        self.edits: dict[Path, _RemovalEdit | _ValueEdit] = {}
+        self.edits: dict[Path, RemovalEdit | ValueEdit] = {}
         self.dependents: dict[Path, Sequence[Dependent]] = {}
 
     def plan(self, differences: Sequence[Difference], builder: ItemBuilder) -> ResolvedRemoval:
@@ -201,6 +151,7 @@ class _RemovalPlanner:
             item.printed_path: self._choose_method(item, builder) for item in differences
         }
         methods |= self._refuse_combinations([path for path in self.edits if not methods[path].cannot])
+
         items = sort_by_severity(
             builder.build_removal(
                 item, methods[item.printed_path], self.dependents.get(item.printed_path, ())
@@ -221,19 +172,30 @@ class _RemovalPlanner:
     def _refuse_combinations(self, paths: Sequence[Path]) -> dict[Path, RemovalMethod]:
         """Keep the values that can be removed alone but not with the others, such as the last egress rule."""
         refused = {}
-        while len(paths) > 1 and (blocker := self._simulate(*(self.edits[p] for p in paths))[1].blocker):
+        while len(paths) > 1:
+            _, run = self._simulate(*(self.edits[path] for path in paths))
+            if not run.blocker:
+                break
             *paths, last = paths
-            refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker[1]}")
+            refused[last] = RemovalMethod(cannot=f"together with the other removals, {run.blocker.reason}")
         return refused
 
     def _choose_method(self, difference: Difference, builder: ItemBuilder) -> RemovalMethod:
         if reason := find_standing_refusal(difference):
             return RemovalMethod(cannot=reason)
-        target = difference if has_replacement(difference) else replace(difference, expected=ABSENT)
-        reason = self.blocker or find_snapshot_refusal(self.result, self.scanner, target)
-        reason = reason or builder.deletions.find_refusal(self.record, target)
-        if reason := reason or builder.find_undeployed_grant(target):
+
+        target = difference
+        if not has_replacement(difference):
+            target = replace(difference, expected=ABSENT)
+        reason = (
+            self.blocker
+            or find_snapshot_refusal(self.result, self.scanner, target)
+            or builder.deletions.find_refusal(self.record, target)
+            or builder.find_undeployed_grant(target)
+        )
+        if reason:
             return RemovalMethod(cannot=reason)
+
         try:
             if difference.kind is Kind.ADDITION and self.result.children:
                 return plan_child_removal(
@@ -249,31 +211,38 @@ class _RemovalPlanner:
             return RemovalMethod(cannot=f"a value has an unexpected shape ({fault}); remove it by hand")
 
     def _plan_replacement(self, target: Difference) -> RemovalMethod:
-        edit = _ValueEdit(self.record.resource_type, target.path, target.expected)
+        edit = ValueEdit(self.record.resource_type, target.path, target.expected)
         trial, run = self._simulate(edit)
         if reason := self._find_held_data(target, trial):
-            run = DryRun(blocker=(RefusalKind.REFUSED, reason))
+            run = DryRun(blocker=Blocker(RefusalKind.REFUSED, reason))
         how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
         return self._register(target, edit, trial, run, how)
 
     def _plan_edit(self, change: Difference) -> RemovalMethod:
         prop = get_property(self.record.resource_type, change.path)
-        removed = _drop_service_tags(change.live, self.record) if is_tag_property(prop.name) else change.live
-        edit = _RemovalEdit(change.path, removed)
+        removed = change.live
+        if is_tag_property(prop.name):
+            removed = _drop_service_tags(removed, self.record)
+        edit = RemovalEdit(change.path, removed)
         if prop.declared_kind is ComparisonKind.ATTRIBUTES:
             initial = index_entries(prop.get_default(resource=self.live))
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
             if not edit.defaults:
                 return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
+
+        # If AWS cannot unset the value, try to write its default instead.
         trial, run = self._simulate(edit)
         default = prop.get_default(self._get_live_parent(change.path))
         if run.blocker and default is not ABSENT:
-            fallback = _RemovalEdit(change.path, removed, default)
+            fallback = RemovalEdit(change.path, removed, default)
             fallback_trial, fallback_run = self._simulate(fallback)
             if not fallback_run.blocker:
-                edit, trial, run = fallback, fallback_trial, fallback_run
+                edit = fallback
+                trial = fallback_trial
+                run = fallback_run
+
         if reason := self._find_refusal_reason(prop, change, removed, trial):
-            run = DryRun(blocker=(RefusalKind.REFUSED, reason))
+            run = DryRun(blocker=Blocker(RefusalKind.REFUSED, reason))
         how = " and ".join(run.operations).replace("UpdateResource", "a Cloud Control update")
         if edit.defaults or edit.replacement is not ABSENT:
             how = f"set to the documented default, {to_json_value(edit.defaults or edit.replacement)!r}"
@@ -282,7 +251,7 @@ class _RemovalPlanner:
     def _register(
         self,
         change: Difference,
-        edit: _RemovalEdit | _ValueEdit,
+        edit: RemovalEdit | ValueEdit,
         trial: DesiredProperties,
         run: DryRun,
         how: str,
@@ -291,17 +260,20 @@ class _RemovalPlanner:
         self.edits[change.printed_path] = edit
         redact = self.baseline.redactor.redact_text
         if run.blocker:
-            return RemovalMethod(cannot=redact(run.blocker[1]))
+            return RemovalMethod(cannot=redact(run.blocker.reason))
+
         complete = add_dependents(self.record.resource_type, trial, self.live)
         self.dependents[change.printed_path] = complete.dependents
         warnings = tuple(map(redact, (*self._iter_warnings(prop, complete.desired), *run.warnings)))
         return RemovalMethod(how=redact(how), warnings=warnings)
 
-    def _simulate(self, *edits: _RemovalEdit | _ValueEdit) -> tuple[DesiredProperties, DryRun]:
-        trial = _apply_edits(DesiredProperties(values=dict(self.live)), edits)
+    def _simulate(self, *edits: RemovalEdit | ValueEdit) -> tuple[DesiredProperties, DryRun]:
+        """Return the live properties with these edits, and the dry run that writes them."""
+        trial = apply_edits(DesiredProperties(values=dict(self.live)), edits)
         blockers = find_blockers(self.record, trial, self.live, self.context)
-        blocker = next((blockers[name] for name in sorted(trial.drifted & blockers.keys())), None)
-        return trial, DryRun(blocker=blocker) if blocker else self.runner.run(trial)
+        if blocked := trial.drifted & blockers.keys():
+            return trial, DryRun(blocker=blockers[min(blocked)])
+        return trial, self.runner.run(trial)
 
     def _find_refusal_reason(
         self, prop: PropertyContext, change: Difference, removed: Any, trial: DesiredProperties
@@ -321,7 +293,9 @@ class _RemovalPlanner:
     def _find_held_data(self, change: Difference, trial: DesiredProperties) -> str:
         """Refuse to delete a store of data, such as an index. A retention period has a safeguard instead."""
         lost = list_data_losses(self.record, trial, self.live)
-        return f"it holds data: {lost[0]}" if lost and parse_number(change.live) is None else ""
+        if lost and parse_number(change.live) is None:
+            return f"it holds data: {lost[0]}"
+        return ""
 
     def _iter_warnings(self, prop: PropertyContext, trial: DesiredProperties) -> Iterator[str]:
         warnings = list_warnings(self.record, trial, self.live)
@@ -332,7 +306,9 @@ class _RemovalPlanner:
     def _get_live_parent(self, path: Path) -> Mapping[str, Any]:
         """Return the live object that contains `path`, or {} if the parent is a list."""
         parent = get_nested_value(self.live, path[:-1])
-        return parent if isinstance(parent, Mapping) else {}
+        if isinstance(parent, Mapping):
+            return parent
+        return {}
 
 
 def _drop_service_tags(tags: Any, record: ResourceState) -> Any:
@@ -347,19 +323,23 @@ def _wrap_element(difference: Difference, resource_type: str) -> Difference:
     """Express an element's difference as that of a collection that contains only this element."""
     if difference.parent is None or not has_elements(get_property(resource_type, difference.path[:-1])):
         return difference
-    is_map = isinstance(difference.parent.live, Mapping)
-    return replace(
-        difference,
-        path=difference.parent.path,
-        expected=[] if difference.expected is ABSENT else [difference.expected],
-        live={difference.path[-1]: difference.live} if is_map else [difference.live],
-    )
+
+    expected = []
+    if difference.expected is not ABSENT:
+        expected.append(difference.expected)
+    live: Any = [difference.live]
+    if isinstance(difference.parent.live, Mapping):
+        live = {difference.path[-1]: difference.live}
+    return replace(difference, path=difference.parent.path, expected=expected, live=live)
 
 
 def _is_service_policy(policy: Any) -> bool:
-    statements = policy.get("Statement") if isinstance(policy, Mapping) else None
-    listed = statements if isinstance(statements, list) else [statements]
+    if not isinstance(policy, Mapping):
+        return False
+    statements = policy.get("Statement")
+    if not isinstance(statements, list):
+        statements = [statements]
     return all(
         isinstance(statement, Mapping) and str(statement.get("Sid", "")).startswith(_SERVICE_SID_PREFIXES)
-        for statement in listed
+        for statement in statements
     )

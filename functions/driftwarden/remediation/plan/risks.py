@@ -30,31 +30,46 @@ def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tupl
 
     A warning that applies to several items of a resource is listed once.
     """
-    removed = {(entry.logical_id, i.path) for entry in plan.removals for i in entry.items if i.to is None}
-    rated = _group(
-        (
-            _Warning(r.logical_id, r.reason, (r.logical_id, r.path) in removed, f"[{r.severity.upper()}] "),
-            r.path,
-        )
-        for r in plan.risks
-        if removals or not r.removal
-    )
-    reasons = {(risk.logical_id, risk.reason) for risk in plan.risks if removals or not risk.removal}
-    of_steps = dict.fromkeys(
-        (step.logical_id, text)
-        for step in plan.resources
-        for text in step.warnings
-        if (step.logical_id, text.partition(": ")[2]) not in reasons
-    )
-    of_removals = _group(
-        (_Warning(removal.logical_id, text, item.to is None), item.path)
-        for removal in (plan.removals if removals else ())
-        for item in removal.items
-        for text in item.warnings
-        if (removal.logical_id, text) not in of_steps
-        and (removal.logical_id, text.partition(": ")[2]) not in reasons
-    )
-    return [*rated, *of_steps, *of_removals, *_list_follow_ups(plan, removals=removals)]
+    risks = [risk for risk in plan.risks if removals or not risk.removal]
+    risk_reasons = {(risk.logical_id, risk.reason) for risk in risks}
+
+    def repeats_risk(logical_id: str, warning: str) -> bool:
+        _path, _, text = warning.partition(": ")
+        return (logical_id, text) in risk_reasons
+
+    of_steps: dict[tuple[str, str], None] = {}
+    for step in plan.resources:
+        for text in step.warnings:
+            if not repeats_risk(step.logical_id, text):
+                of_steps[step.logical_id, text] = None
+
+    of_removals = []
+    if removals:
+        for warning, path in _iter_removal_warnings(plan):
+            repeats_step = (warning.logical_id, warning.text) in of_steps
+            if not repeats_step and not repeats_risk(warning.logical_id, warning.text):
+                of_removals.append((warning, path))
+
+    of_risks = _iter_risk_warnings(plan, risks)
+    return [*_group(of_risks), *of_steps, *_group(of_removals), *_list_follow_ups(plan, removals=removals)]
+
+
+def _iter_risk_warnings(plan: PlanContent, risks: Iterable[PlanRisk]) -> Iterator[tuple[_Warning, str]]:
+    removed: set[tuple[str, str]] = set()
+    for entry in plan.removals:
+        removed.update((entry.logical_id, item.path) for item in entry.items if item.to is None)
+
+    for risk in risks:
+        is_removed = (risk.logical_id, risk.path) in removed
+        rating = f"[{risk.severity.upper()}] "
+        yield _Warning(risk.logical_id, risk.reason, is_removed, rating), risk.path
+
+
+def _iter_removal_warnings(plan: PlanContent) -> Iterator[tuple[_Warning, str]]:
+    for entry in plan.removals:
+        for item in entry.items:
+            for text in item.warnings:
+                yield _Warning(entry.logical_id, text, is_removed=item.to is None), item.path
 
 
 def _list_follow_ups(plan: PlanContent, *, removals: bool) -> Iterator[tuple[str, str]]:
@@ -65,25 +80,27 @@ def _list_follow_ups(plan: PlanContent, *, removals: bool) -> Iterator[tuple[str
         for step in item.follow_ups:
             names[step][name] = None
     for step, (first, *others) in names.items():
-        also = f", as for {len(others):,} more resource(s)" if others else ""
+        also = ""
+        if others:
+            also = f", as for {len(others):,} more resource(s)"
         yield first, f"another step is needed after the revert{also}; {step}"
 
 
 class _Warning(NamedTuple):
     logical_id: str
     text: str
-    removal: bool = True
+    is_removed: bool
     rating: str = ""
 
 
 def _group(warnings: Iterable[tuple[_Warning, str]]) -> Iterator[tuple[str, str]]:
+    """Given (warning, path) pairs, yield (logical id, text) once for all paths with the same warning."""
     groups: defaultdict[_Warning, list[str]] = defaultdict(list)
     for warning, path in warnings:
         groups[warning].append(shorten(path or "the deletion", _MAX_PATH_LENGTH))
     for warning, paths in groups.items():
-        more = [f"one of {len(paths) - _MAX_PATHS:,} more"] if len(paths) > _MAX_PATHS else []
-        subject, action = (
-            " or ".join([*paths[:_MAX_PATHS], *more]),
-            "removed" if warning.removal else "reverted",
-        )
+        subject = " or ".join(paths[:_MAX_PATHS])
+        if len(paths) > _MAX_PATHS:
+            subject += f" or one of {len(paths) - _MAX_PATHS:,} more"
+        action = "removed" if warning.is_removed else "reverted"
         yield warning.logical_id, f"{warning.rating}if {subject} is {action}: {warning.text}"

@@ -13,7 +13,9 @@ from driftwarden.scan.stack import SnapshotComparer
 
 
 class DeletionChecker:
-    """Reads each resource once, when a write concerns it. A selected scan has not read it.
+    """Checks that the resources which a value names still exist, such as the queue in a redrive policy.
+
+    It reads each of them once, because a scan of selected resources may not have read it.
 
     Attributes:
         unread: The logical ids of the resources whose read failed.
@@ -30,10 +32,8 @@ class DeletionChecker:
 
     def find_refusal(self, record: ResourceState, difference: Difference) -> str:
         """Return why `difference.expected` must not be written, or "". Only new mentions count."""
-        after, before = (
-            Counter(named.logical_id for named in self._names.list_named(side, record))
-            for side in (difference.expected, difference.live)
-        )
+        after = self._count_mentions(difference.expected, record)
+        before = self._count_mentions(difference.live, record)
         deleted = [name for name in sorted(after - before) if self.is_deleted(name)]
         if not deleted:
             return ""
@@ -47,6 +47,9 @@ class DeletionChecker:
         if logical_id not in self._is_deleted:
             self._is_deleted[logical_id] = self._read(self._scanner.state.records[logical_id])
         return self._is_deleted[logical_id]
+
+    def _count_mentions(self, value: object, record: ResourceState) -> Counter[str]:
+        return Counter(named.logical_id for named in self._names.list_named(value, record))
 
     def _read(self, record: ResourceState) -> bool:
         scanner = self._scanner

@@ -42,7 +42,9 @@ def find_import_refusal(
     """
     origins = [*_iter_own_origins(record, write), *_iter_attribute_origins(scanner, record, write)]
     try:
-        for source, path in origins if origins and grants(write) else ():
+        if not origins or not grants(write):
+            return ""
+        for source, path in origins:
             if not _was_deployed(scanner, source, path, write.live):
                 return _REFUSAL.format(
                     f"CloudFormation imported {source.logical_id}, and its events show no later update of "
@@ -57,22 +59,30 @@ def find_import_refusal(
 
 
 def _iter_own_origins(record: ResourceState, write: Difference) -> Iterator[_Origin]:
-    if record.may_be_imported and write.path:
+    if not record.may_be_imported:
+        return
+    if write.path:
         yield record, write.path
-    elif record.may_be_imported:
-        # An import confirms the identifier of a deleted attachment, and nothing else.
-        schema = get_schema(record.resource_type)
-        names = sorted(record.properties.keys() - {*(schema.identifier if schema else ())})
-        yield from ((record, (name,)) for name in names or record.properties)
+        return
+
+    # An import confirms the identifier of a deleted attachment, and nothing else.
+    unconfirmed = set(record.properties)
+    if schema := get_schema(record.resource_type):
+        unconfirmed.difference_update(schema.identifier)
+    for name in sorted(unconfirmed) or record.properties:
+        yield record, (name,)
 
 
 def _iter_attribute_origins(
     scanner: ResourceScanner, record: ResourceState, write: Difference
 ) -> Iterator[_Origin]:
     """`Fn::GetAtt` can resolve to what another resource declares but does not have, such as a `CidrBlock`."""
-    added, records = {*iter_strings(write.expected)} - {*iter_strings(write.live)}, scanner.state.records
+    added = {*iter_strings(write.expected)} - {*iter_strings(write.live)}
+    records = scanner.state.records
     for other in filter(None, map(records.get, record.dependencies)):
-        for name, value in other.properties.items() if other.may_be_imported else ():
+        if not other.may_be_imported:
+            continue
+        for name, value in other.properties.items():
             if isinstance(value, str) and value in added and value not in other.physical_id:
                 read = read_resource(other, scanner.access, records)
                 if not (isinstance(read, LiveResource) and read.properties.get(name) == value):
@@ -80,6 +90,7 @@ def _iter_attribute_origins(
 
 
 def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, live: Any) -> bool:
+    """Search the resource's versions, newest first, for its creation or for an update of the value."""
     latest: Properties | None = None
     pending: list[Any] = []
     for index, version in enumerate(scanner.state.iter_versions(record.logical_id)):
@@ -91,7 +102,8 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, l
         # An update of a list, such as a policy's `Roles`, can send only the elements that changed.
         elements = list_or_empty(get_element(record.resource_type, version, path))
         if index == 0:
-            latest, pending = version, [item for item in elements if item not in list_or_empty(live)]
+            latest = version
+            pending = [item for item in elements if item not in list_or_empty(live)]
         elif latest is not None and _is_changed(scanner, record, path, version, latest):
             pending = [item for item in pending if item in elements]
             if not pending:
@@ -103,10 +115,16 @@ def _is_changed(
     scanner: ResourceScanner, record: ResourceState, path: Path, before: Properties, after: Properties
 ) -> bool:
     """Return whether the value at a path differs in more than its description or its spelling."""
-    values = (get_element(record.resource_type, side, path) for side in (before, after))
-    old, new = ({**value, "Description": ""} if isinstance(value, Mapping) else value for value in values)
+    old = _clear_description(get_element(record.resource_type, before, path))
+    new = _clear_description(get_element(record.resource_type, after, path))
     if old == new or ABSENT in (old, new):
         return bool(old != new)
     name = str(path[0])
     differ = ResourceDiffer.from_record(replace(record, observed=before), before, scanner.context)
     return bool(differ.diff_property(name, before[name], after[name]))
+
+
+def _clear_description(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {**value, "Description": ""}
+    return value

@@ -1,4 +1,8 @@
-"""Find what the declarations and the stack say against a revert. The writers' own checks run in `dry_run`."""
+"""Find the properties that a revert must not write, and the warnings about those that it writes.
+
+For example, a create-only property is blocked, and so is a capacity that autoscaling sets. These checks use
+the type's declaration and the stack. The writers' own checks run in `write/dry_run.py`.
+"""
 
 from __future__ import annotations
 
@@ -31,71 +35,72 @@ def find_blockers(
     record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
 ) -> dict[str, Blocker]:
     """Return (refusal kind, reason) by name for each top-level property that cannot be reverted."""
-    blockers = {
-        **_find_not_updatable(record, desired),
-        **_find_refused(record, desired, live, context),
-        **find_conflicts(record, desired, live, context),
-        **_find_create_only(record, desired, live),
-        **{
-            name: (RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")
-            for name, children in get_type_rules(record.resource_type).defined_children.items()
-            if name in desired.drifted
-        },
-        **_find_unreadable(record, desired, live),
-    }
-    return {**_find_coupled(select_reader(record), blockers, desired.drifted), **blockers}
+    # If several checks block a property, the plan shows the reason of the last one.
+    blockers = _find_not_updatable(record, desired)
+    blockers |= _find_refused(record, desired, live, context)
+    blockers |= find_conflicts(record, desired, live, context)
+    blockers |= _find_create_only(record, desired, live)
+    for name, children in get_type_rules(record.resource_type).defined_children.items():
+        if name in desired.drifted:
+            blockers[name] = Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")
+    blockers |= _find_unreadable(record, desired, live)
+
+    coupled = _find_coupled(select_reader(record), blockers, desired.drifted)
+    return coupled | blockers
 
 
 def _find_create_only(
     record: ResourceState, desired: DesiredProperties, live: Properties
 ) -> dict[str, Blocker]:
-    return {
-        pattern[0]: (
-            RefusalKind.UPDATE_NOT_SUPPORTED,
-            f"{format_path(pattern)} can only be set when the resource is created",
-        )
-        for pattern in sorted(get_type_rules(record.resource_type).schema.create_only, reverse=True)
-        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
-    }
+    blockers = {}
+    for pattern in sorted(get_type_rules(record.resource_type).schema.create_only, reverse=True):
+        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern):
+            reason = f"{format_path(pattern)} can only be set when the resource is created"
+            blockers[pattern[0]] = Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)
+    return blockers
 
 
 def _find_unreadable(
     record: ResourceState, desired: DesiredProperties, live: Properties
 ) -> dict[str, Blocker]:
     """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
-    return {
-        name: (
-            RefusalKind.REFUSED,
-            f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}",
-        )
-        for gap in find_gaps(record, live)
-        for name in desired.drifted
-        if gap.reason == UNSUPPORTED_REASON and _may_replace(record, name, gap.path)
-    }
+    blockers = {}
+    for gap in find_gaps(record, live):
+        if gap.reason != UNSUPPORTED_REASON:
+            continue
+        reason = f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}"
+        for name in desired.drifted:
+            if _may_replace(record, name, gap.path):
+                blockers[name] = Blocker(RefusalKind.REFUSED, reason)
+    return blockers
 
 
 def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
+    """Return whether writing the property `name` may overwrite the value at `path`."""
     if path[0] == name or uses_cloud_control(record, name):
         return True
-    spec = select_writer(record, name)
+
     # A request that overwrites several properties may reset the new ones too.
-    written = (
-        {key.partition(".")[0] for key in get_written_properties(spec, write)}
-        for write in spec.writes
-        if isinstance(write, Write) and write.style in {"whole", "put"}
-    )
-    return any({name} < names and (len(path) == 1 or path[0] in names) for names in written)
+    spec = select_writer(record, name)
+    for write in spec.writes:
+        if isinstance(write, Write) and write.style in {"whole", "put"}:
+            names = {key.partition(".")[0] for key in get_written_properties(spec, write)}
+            is_sent_with_others = {name} < names
+            if is_sent_with_others and (len(path) == 1 or path[0] in names):
+                return True
+    return False
 
 
 def _find_not_updatable(record: ResourceState, desired: DesiredProperties) -> dict[str, Blocker]:
     if not select_reader(record).writes:
         reason = "Driftwarden has no write for this resource type"
-        return dict.fromkeys(desired.drifted, (RefusalKind.UPDATE_NOT_SUPPORTED, reason))
-    blockers = (
-        (key, find_unwritable_reason(select_writer(record, key), key, desired.values))
-        for key in sorted(desired.drifted)
-    )
-    return {key: (RefusalKind.UPDATE_NOT_SUPPORTED, reason) for key, reason in blockers if reason}
+        return dict.fromkeys(desired.drifted, Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason))
+
+    blockers = {}
+    for name in sorted(desired.drifted):
+        if reason := find_unwritable_reason(select_writer(record, name), name, desired.values):
+            blockers[name] = Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)
+    return blockers
 
 
 def _find_refused(
@@ -105,12 +110,12 @@ def _find_refused(
     blockers = {}
     warnings = list(_iter_applicable(record, lambda prop: prop.refuse, desired, live))
     for path, text in reversed(warnings):
-        blockers[path.partition(".")[0]] = RefusalKind.REFUSED, f"{path}: {text}"
+        blockers[path.partition(".")[0]] = Blocker(RefusalKind.REFUSED, f"{path}: {text}")
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
         if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
             reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
-            blockers[pattern[0]] = RefusalKind.REFUSED, reason
+            blockers[pattern[0]] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
 
 
@@ -123,12 +128,11 @@ def _find_coupled(
         if not _is_one_request(write):
             continue
         names = {path.partition(".")[0] for path in get_written_properties(spec, write)} & drifted
-        for first in sorted(names & refused.keys())[:1]:
-            reason = (
-                f"{list_write_operations(write)[0].operation} sends it together with {first}, "
-                f"which is refused"
-            )
-            blockers |= {name: (RefusalKind.REFUSED, f"{name}: {reason}") for name in names - refused.keys()}
+        if blocked := names & refused.keys():
+            operation = list_write_operations(write)[0].operation
+            reason = f"{operation} sends it together with {min(blocked)}, which is refused"
+            for name in names - refused.keys():
+                blockers[name] = Blocker(RefusalKind.REFUSED, f"{name}: {reason}")
     return blockers
 
 
@@ -152,7 +156,7 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
     Returns:
         One `path: text` string per side effect or possible replacement.
     """
-    warnings = _iter_applicable(record, _get_warning, desired, live)
+    warnings = _iter_applicable(record, lambda prop: prop.warn, desired, live, RevertWarning.is_triggered_by)
     declared = tuple(f"{path}: {text}" for path, text in warnings)
     conditional = [
         f"{format_path(pattern)}: AWS may not be able to change it without a replacement"
@@ -167,12 +171,14 @@ def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Pr
     return tuple(text for _, text in _iter_applicable(record, _get_data_loss_warning, desired, live))
 
 
-def _get_warning(prop: Prop) -> str | RevertWarning:
-    return prop.warn
-
-
 def _get_data_loss_warning(prop: Prop) -> str | RevertWarning:
-    return prop.warn if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data else ""
+    if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data:
+        return prop.warn
+    return ""
+
+
+def _meets_condition(warning: RevertWarning, target: Any, current: Any) -> bool:
+    return warning.when(target, current)
 
 
 def _iter_applicable(
@@ -180,25 +186,30 @@ def _iter_applicable(
     get_warning: Callable[[Prop], str | RevertWarning],
     desired: DesiredProperties,
     live: Properties,
+    applies: Callable[[RevertWarning, Any, Any], bool] = _meets_condition,
 ) -> Iterator[tuple[str, str]]:
+    """Yield (dotted path, text) for each changed property whose warning applies to the change."""
     for path, prop in get_declared_properties(record.resource_type).items():
         warning = get_warning(prop)
         if not warning or path.partition(".")[0] not in desired.drifted:
             continue
-        target, current = get_path(desired.values, path), get_path(live, path)
+        target = get_path(desired.values, path)
+        current = get_path(live, path)
         if target is ABSENT:
             target = prop.reset_value
         if target == current:
             continue
         if isinstance(warning, str):
             yield path, warning
-        elif (warning.is_triggered_by if get_warning is _get_warning else warning.when)(target, current):
+        elif applies(warning, target, current):
             yield path, warning.text
 
 
 def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:
     schema = get_schema(record.resource_type)
-    return schema.conditional_create_only if schema else ()
+    if not schema:
+        return ()
+    return schema.conditional_create_only
 
 
 def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
@@ -210,7 +221,8 @@ def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) 
 def _changes_scaled_value(
     desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
 ) -> bool:
-    target, current = (dict(_iter_values(properties, pattern, ())) for properties in (desired, live))
+    target = dict(_iter_values(desired, pattern, ()))
+    current = dict(_iter_values(live, pattern, ()))
     return any(
         target[location] != current[location]
         for location in target.keys() & current.keys()
@@ -225,8 +237,12 @@ def _iter_values(
     if not pattern:
         yield location, value
     elif pattern[0] == "*":
-        for item in value if isinstance(value, list) else ():
-            name = item.get("IndexName") if isinstance(item, Mapping) else None
+        if not isinstance(value, list):
+            return
+        for item in value:
+            name = None
+            if isinstance(item, Mapping):
+                name = item.get("IndexName")
             yield from _iter_values(item, pattern[1:], (*location, name))
     elif isinstance(value, Mapping) and value.get(pattern[0], ABSENT) is not ABSENT:
         yield from _iter_values(value[pattern[0]], pattern[1:], (*location, pattern[0]))

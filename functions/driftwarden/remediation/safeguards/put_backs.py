@@ -41,10 +41,13 @@ class _Change:
 
     @property
     def name(self) -> str:
-        return str(self.path[0]) if self.path else ""
+        if not self.path:
+            return ""
+        return str(self.path[0])
 
     @cached_property
     def restored(self) -> set[str]:
+        """The policy effects, `Allow` or `Deny`, that it brings back. A removal has none."""
         return _list_effects(self.after, self.before)
 
     @cached_property
@@ -70,11 +73,11 @@ class PutBackTracker:
         self._context = context
         unwritten = [(entry.logical_id, item) for entry in refused for item in entry.changes]
         self._failed: set[tuple[str, Path]] = {(name, item.path_segments) for name, item in unwritten}
-        changes = [
-            _Change(record, item.path_segments, item.live, item.recorded)
-            for name, item in (*items, *unwritten)
-            if (record := context.siblings.get(name))
-        ]
+
+        changes = []
+        for name, item in (*items, *unwritten):
+            if record := context.siblings.get(name):
+                changes.append(_Change(record, item.path_segments, item.live, item.recorded))
         changes = [change for change in changes if not is_tag_property(change.name)]
         self.dependencies = {
             change.key: self._find_replaced(change, changes) for change in changes if not change.restored
@@ -82,60 +85,78 @@ class PutBackTracker:
 
     def record(self, logical_id: str, status: RevertStatus, remaining: Collection[Path]) -> None:
         """Record a resource's result. A put-back has succeeded only if a read confirmed it."""
-        self._failed.update(
-            (name, path)
-            for put_backs in self.dependencies.values()
-            for name, path in put_backs
-            if name == logical_id and status is not RevertStatus.REVERTED
-            if not remaining or overlaps(path, remaining)
-        )
+        if status is RevertStatus.REVERTED:
+            return
+        for put_backs in self.dependencies.values():
+            for name, path in put_backs:
+                if name == logical_id and (not remaining or overlaps(path, remaining)):
+                    self._failed.add((name, path))
 
     def find_blocked(self, logical_id: str) -> dict[Path, str]:
         """Return a reason, by printed path, for each removal of a resource whose put-back has failed."""
-        return {
-            path: f"{format_path(path)} was kept, because it may replace {' and '.join(failed)}, which was "
-            "not put back. Fix that first, or select only this finding to remove it anyway"
-            for (name, path), put_backs in self.dependencies.items()
-            if name == logical_id
-            and (failed := [format_path((key[0], *key[1])) for key in put_backs if key in self._failed])
-        }
+        reasons = {}
+        for (name, path), put_backs in self.dependencies.items():
+            if name != logical_id:
+                continue
+            if failed := [put_back for put_back in put_backs if put_back in self._failed]:
+                replaced = " and ".join(format_path((other, *other_path)) for other, other_path in failed)
+                reasons[path] = (
+                    f"{format_path(path)} was kept, because it may replace {replaced}, which was "
+                    "not put back. Fix that first, or select only this finding to remove it anyway"
+                )
+        return reasons
 
     def _find_replaced(self, removal: _Change, changes: list[_Change]) -> list[tuple[str, Path]]:
+        """Return the put-backs of the values that the removed value may have replaced."""
         removed = _list_effects(removal.before, removal.after)
         candidates = [change for change in changes if change.restored & removed]
-        lists = [*self._iter_lists(removal)] if candidates else []
-        return [
-            change.key
-            for change in candidates
-            if _uses(change, removal)
-            or any(
-                change.name in names
-                if change.record is parent
-                else change.is_attachment and self._adds_to(change.record, parent, names)
-                for parent, names in lists
-            )
-        ]
+        if not candidates:
+            return []
+
+        lists = list(self._iter_lists(removal))
+        replaced = []
+        for change in candidates:
+            if _uses(change, removal) or any(
+                self._restores_element(change, parent, names) for parent, names in lists
+            ):
+                replaced.append(change.key)
+        return replaced
+
+    def _restores_element(self, change: _Change, parent: ResourceState, names: Collection[str]) -> bool:
+        if change.record is parent:
+            return change.name in names
+        return change.is_attachment and self._adds_to(change.record, parent, names)
 
     def _iter_lists(self, removal: _Change) -> Iterator[tuple[ResourceState, Collection[str]]]:
-        """Yield the lists that lose something, by resource. A policy's principals lose its statements."""
+        """Yield each resource that loses something, with the names of the lists that could replace it."""
         record = removal.record
-        yield record, next((g for g in _list_alternatives(record) if removal.name in g), (removal.name,))
-        for parent in self._context.siblings.values() if extract_statements(removal.after) else ():
-            yield from ((parent, g) for g in _list_alternatives(parent) if self._adds_to(record, parent, g))
+        alternatives = (names for names in _list_alternatives(record) if removal.name in names)
+        yield record, next(alternatives, (removal.name,))
+
+        # If a policy loses statements, so do its principals.
+        if extract_statements(removal.after):
+            for parent in self._context.siblings.values():
+                for names in _list_alternatives(parent):
+                    if self._adds_to(record, parent, names):
+                        yield parent, names
 
     def _adds_to(self, sibling: ResourceState, parent: ResourceState, names: Collection[str]) -> bool:
         """Return whether a resource is, or declares, an element of the parent's named lists or children."""
         alone = replace(self._context, siblings={sibling.logical_id: sibling})
-        spec = find_parent_type(parent.resource_type)
-        collections = [
-            collection for collection in (spec.children if spec else ()) if collection.name in names
-        ]
-        matchers = (ChildMatcher(collection, parent, alone, alone.region) for collection in collections)
-        return any(matcher.find_missing([]) for matcher in matchers) or any(
-            list_owning_siblings(parent, alone, get_property(parent.resource_type, (name,)))
-            or any(refers_to(value, sibling) for value in list_or_empty(parent.properties.get(name)))
-            for name in names
-        )
+        if spec := find_parent_type(parent.resource_type):
+            for collection in spec.children:
+                if collection.name not in names:
+                    continue
+                # An empty listing lacks exactly the children that the sibling declares.
+                if ChildMatcher(collection, parent, alone, alone.region).find_missing([]):
+                    return True
+
+        for name in names:
+            if list_owning_siblings(parent, alone, get_property(parent.resource_type, (name,))):
+                return True
+            if any(refers_to(value, sibling) for value in list_or_empty(parent.properties.get(name))):
+                return True
+        return False
 
 
 def _uses(change: _Change, removal: _Change) -> bool:
@@ -146,7 +167,9 @@ def _uses(change: _Change, removal: _Change) -> bool:
 
 def _list_alternatives(record: ResourceState) -> tuple[tuple[str, ...], ...]:
     declaration = get_declaration(record.resource_type)
-    return declaration.alternatives if declaration else ()
+    if not declaration:
+        return ()
+    return declaration.alternatives
 
 
 def _list_effects(value: Any, other: Any) -> set[str]:
@@ -155,4 +178,6 @@ def _list_effects(value: Any, other: Any) -> set[str]:
         return {str(item.get("Effect")) for item in find_uncovered(statements, extract_statements(other))}
     if value is ABSENT or (isinstance(value, list) and all(item in list_or_empty(other) for item in value)):
         return set()
-    return {"Allow"} if _AWS_GRANT.match(str(value)) else {"Allow", "Deny"}
+    if _AWS_GRANT.match(str(value)):
+        return {"Allow"}
+    return {"Allow", "Deny"}

@@ -1,4 +1,7 @@
-"""Decide what a revert changes only if its path is selected, and what cannot be recovered afterwards.
+"""Decide which values a revert changes only if their own path is selected.
+
+For example, someone adds a `Deny` statement to a role during an incident. A bulk revert, which selects a
+whole stack or resource, keeps that statement. Its `Safeguard` says why.
 
 An intruder can imitate every marker here. That only keeps a finding out of a bulk revert; it never hides one.
 """
@@ -67,7 +70,7 @@ class Safeguard:
 
 
 _DENIES: Final = Safeguard(
-    "it denies access", SeverityLevel.HIGH, "access that it blocks is possible again", True
+    "it denies access", SeverityLevel.HIGH, "access that it blocks is possible again", reopens_access=True
 )
 _REPLACES: Final = Safeguard(
     "it may replace a declared resource that is missing",
@@ -128,11 +131,15 @@ class SafeguardFinder:
         Reads what a scan may not have: an attached customer managed policy, and the siblings that declare
         other elements of the same list.
         """
-        return next(self._iter_safeguards(difference), None) if difference.path else None
+        if not difference.path:
+            return None
+        return next(self._iter_safeguards(difference), None)
 
     def list_all(self, difference: Difference) -> list[Safeguard]:
         """Return the result of `find`, and the safeguards against writing `difference.expected`."""
-        found = list(filter(None, [self.find(difference)]))
+        found = []
+        if safeguard := self.find(difference):
+            found.append(safeguard)
         if self._undoes_accepted_change(difference):
             found.append(_ACCEPTED)
         if difference.trusted_roles:
@@ -151,21 +158,19 @@ class SafeguardFinder:
                 for text in self.list_data_losses(difference)
             )
         if is_initial(difference):
-            # Blocking more, as Block Public Access does, is what a request for all removals is for.
-            before, after = (
-                [*_iter_fields(side, format_path(difference.path))]
-                for side in (difference.live, difference.expected)
-            )
-            found.append(replace(_INITIAL, reason="") if _loses(_DENIAL, after, before) else _INITIAL)
+            found.append(_build_initial_safeguard(difference))
         return found
 
     def list_data_losses(self, difference: Difference) -> tuple[str, ...]:
         """Return the data that writing `difference.expected` deletes, according to the type's declaration."""
-        record, live, path = self._result.record, self._result.live or {}, difference.path
-        after = replace_element(record.resource_type, live, path, difference.expected) if path else {}
-        return list_data_losses(
-            record, DesiredProperties(values=after, drifted=frozenset(map(str, path[:1]))), live
-        )
+        record = self._result.record
+        live = self._result.live or {}
+        path = difference.path
+        if not path:
+            return ()
+        after = replace_element(record.resource_type, live, path, difference.expected)
+        desired = DesiredProperties(values=after, drifted=frozenset({str(path[0])}))
+        return list_data_losses(record, desired, live)
 
     def _undoes_accepted_change(self, difference: Difference) -> bool:
         """A plain revert of a cdkd stack writes the capture, which can be the accepted value."""
@@ -179,16 +184,23 @@ class SafeguardFinder:
         baseline = self._result.resolved_baseline
         if not (baseline and self._result.record.has_lossy_text):
             return False
-        # A secret does not come from the template, but the text around its reference does.
-        declared = map_leaves(
-            difference.expected, lambda v: baseline.originals.get(v, v) if isinstance(v, SecretText) else v
-        )
-        new_keys = difference.path if difference.live is ABSENT else ()
-        return may_be_damaged([*new_keys, declared], difference.live)
+
+        def restore_reference(leaf: Any) -> Any:
+            # A secret does not come from the template, but the text around its reference does.
+            if isinstance(leaf, SecretText):
+                return baseline.originals.get(leaf, leaf)
+            return leaf
+
+        written = [map_leaves(difference.expected, restore_reference)]
+        if difference.live is ABSENT:
+            written = [*difference.path, *written]  # The keys are new too.
+        return may_be_damaged(written, difference.live)
 
     def _iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
         name = ".".join(map(str, difference.path))
-        live, expected = ([*_iter_fields(side, name)] for side in (difference.live, difference.expected))
+        live = list(_iter_fields(difference.live, name))
+        expected = list(_iter_fields(difference.expected, name))
+
         if _loses_denial(difference.live, difference.expected) or _loses(_DENIAL, live, expected):
             yield _DENIES
         # While a deployment may declare the value, the revert keeps it even if it is selected.
@@ -205,7 +217,8 @@ class SafeguardFinder:
             yield _MARKED
 
     def _check_declaration(self, difference: Difference) -> Iterator[Safeguard]:
-        resource_type, live = self._result.record.resource_type, self._result.live or {}
+        resource_type = self._result.record.resource_type
+        live = self._result.live or {}
         name = str(difference.path[0])
         prop = get_declared_properties(resource_type).get(name)
         if prop and isinstance(prop.warn, RevertWarning) and prop.warn.safeguard:
@@ -217,7 +230,8 @@ class SafeguardFinder:
     def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
         if (children := self._result.children) is None:
             return
-        collection, context = children.additions[difference.path].collection, self._scanner.context
+        collection = children.additions[difference.path].collection
+        context = self._scanner.context
         if _list_denials((self._result.live or {}).get("Policies")) and collection.name == "Members":
             yield _DENIES  # A group's denials apply to its members.
         if collection not in self._lacks_child:
@@ -233,14 +247,19 @@ class SafeguardFinder:
             yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
 
     def _check_attachment(self, difference: Difference) -> Iterator[Safeguard]:
-        record, live, context = self._result.record, self._result.live or {}, self._scanner.context
+        record = self._result.record
+        live = self._result.live or {}
+        context = self._scanner.context
         prop = get_property(record.resource_type, (difference.parent or difference).path)
         if prop.pattern in prop.rules.detachable and _list_denials(live.get("PolicyDocument")):
             yield _DENIES  # The resource is the policy, and the element is a principal.
         if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
             yield from self._check_managed_policy(difference.live)
+        if prop.pattern not in prop.rules.owned_by:
+            return
+
         # An inline policy can replace a managed one, and the reverse.
-        shared = [prop, *list_shared_lists(record)] if prop.pattern in prop.rules.owned_by else []
+        shared = [prop, *list_shared_lists(record)]
         owners = (sibling for other in shared for sibling in list_owning_siblings(record, context, other))
         if any(self._deletions.is_deleted(s.logical_id) for s in owners if not is_skipped(s.resource_type)):
             yield _REPLACES
@@ -250,7 +269,9 @@ class SafeguardFinder:
         record = self._result.record
         shared = {prop.name for prop in list_shared_lists(record)}
         name = difference.path[0]
-        related = {name, *shared} if name in shared or difference.kind is Kind.ADDITION else {name}
+        related = {name}
+        if name in shared or difference.kind is Kind.ADDITION:
+            related.update(shared)
         return any(
             self._deletions.find_refusal(record, other)
             for other in self._result.differences
@@ -277,10 +298,11 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
     shown = {*iter_strings(finding.live)}
     if not any(MASK in text for text in shown):
         return False
-    referenced = result.resolved_baseline.originals if result.resolved_baseline else {}
-    return bool(
-        {*iter_strings(difference.live)} - {"", *shown, *finding.path, *iter_strings(written), *referenced}
-    )
+
+    recoverable = {"", *shown, *finding.path, *iter_strings(written)}
+    if result.resolved_baseline:
+        recoverable.update(result.resolved_baseline.originals)
+    return not recoverable.issuperset(iter_strings(difference.live))
 
 
 def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
@@ -290,15 +312,29 @@ def restores_masked_value(result: ResourceScanResult, difference: Difference) ->
     return bool(new) and any(MASK in text or REFERENCE_PATTERN.search(text) for text in shown)
 
 
+def _build_initial_safeguard(difference: Difference) -> Safeguard:
+    name = format_path(difference.path)
+    before = list(_iter_fields(difference.live, name))
+    after = list(_iter_fields(difference.expected, name))
+    if _loses(_DENIAL, after, before):
+        # The initial value blocks more, as Block Public Access does. A warning is enough for that.
+        return replace(_INITIAL, reason="")
+    return _INITIAL
+
+
 def _is_detached(difference: Difference) -> bool:
     """Return whether an attachment is gone from all its targets, or a policy from one of them."""
-    expected, live = difference.expected, difference.live
+    expected = difference.expected
+    live = difference.live
     lost_target = isinstance(expected, list) and isinstance(live, list) and len(live) < len(expected)
-    return not difference.path or live == EMPTY_POLICY or (lost_target and len(difference.path) == 1)
+    if lost_target and len(difference.path) == 1:
+        return True
+    return not difference.path or live == EMPTY_POLICY
 
 
 def _is_grant(record: ResourceState) -> bool:
-    recreation, statements = find_recreation(record.resource_type), extract_statements(record.baseline)
+    recreation = find_recreation(record.resource_type)
+    statements = extract_statements(record.baseline)
     return bool(recreation and recreation.is_grant) and (not statements or any(map(is_allow, statements)))
 
 
@@ -308,17 +344,23 @@ def _list_denials(value: Any) -> list[Mapping[str, Any]]:
 
 def _loses_denial(live: Any, expected: Any) -> bool:
     """Return whether a denial was added. One with a declared denial's Sid or actions is an edit of that."""
-    before, after = _list_denials(live), _list_denials(expected)
-    return len(before) > len(after) or any(
-        not any(name in old and old[name] == new.get(name) for new in after for name in _STATEMENT_IDENTITY)
-        for old in before
-    )
+    before = _list_denials(live)
+    after = _list_denials(expected)
+    if len(before) > len(after):
+        return True
+    return not all(_has_counterpart(denial, after) for denial in before)
+
+
+def _has_counterpart(statement: Mapping[str, Any], others: list[Mapping[str, Any]]) -> bool:
+    names = [name for name in _STATEMENT_IDENTITY if name in statement]
+    return any(statement[name] == other.get(name) for other in others for name in names)
 
 
 def _loses(pattern: re.Pattern[str], live: list[str], expected: list[str]) -> bool:
     """Return whether fewer fields match afterwards. Restoring the value of a declared field loses none."""
-    before, after = (len(list(filter(pattern.search, fields))) for fields in (live, expected))
-    return after < before
+    before = list(filter(pattern.search, live))
+    after = list(filter(pattern.search, expected))
+    return len(after) < len(before)
 
 
 def _iter_fields(value: Any, name: str) -> Iterator[str]:

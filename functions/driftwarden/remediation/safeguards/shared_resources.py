@@ -10,22 +10,23 @@ from driftwarden.compare.ownership import declares_value, find_duplicate_declara
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import Blocker
 
 
 def find_conflicts(
     record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
-) -> dict[str, tuple[RefusalKind, str]]:
+) -> dict[str, Blocker]:
     """Return a refusal for each top-level property whose live value another stack declares."""
     differ = ResourceDiffer.from_record(record, live, context)
-    return {
-        name: (
-            RefusalKind.REFUSED,
-            f"conflict: stack {other.stack.name} declares the live value of {name} for the same resource "
-            f"({other.logical_id}); declare it in only one stack, or with the same value in both",
-        )
-        for other, name in _iter_disagreements(differ, desired)
-        if declares_value(differ, other, name, live)
-    }
+    blockers = {}
+    for other, name in _iter_disagreements(differ, desired):
+        if declares_value(differ, other, name, live):
+            reason = (
+                f"conflict: stack {other.stack.name} declares the live value of {name} for the same resource "
+                f"({other.logical_id}); declare it in only one stack, or with the same value in both"
+            )
+            blockers[name] = Blocker(RefusalKind.REFUSED, reason)
+    return blockers
 
 
 def list_conflict_warnings(

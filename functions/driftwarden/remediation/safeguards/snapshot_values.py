@@ -40,13 +40,19 @@ SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, n
 
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
     """Return whether undoing a difference relies on the snapshot."""
-    expected = ABSENT if is_initial(difference) or not difference.path else difference.expected
-    return result.without_snapshot is not None and not any(
-        (own.path, own.expected) == (difference.path, expected)
-        and (own.kind is difference.kind or own.expected is not ABSENT)
-        and not own.suppression
-        for own in result.without_snapshot
-    )
+    if result.without_snapshot is None:
+        return False
+
+    expected = difference.expected
+    if is_initial(difference) or not difference.path:
+        expected = ABSENT
+
+    for other in result.without_snapshot:
+        if other.suppression or (other.path, other.expected) != (difference.path, expected):
+            continue
+        if other.kind is difference.kind or other.expected is not ABSENT:
+            return False
+    return True
 
 
 def is_initial(difference: Difference) -> bool:
@@ -58,21 +64,26 @@ def is_initial(difference: Difference) -> bool:
 def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
     """Return the value at a path that AWS sets when it creates the resource, or ABSENT if it is not known."""
     record = result.record
-    for parent in (path[:length] for length in range(len(path), 0, -1)):
+    for length in range(len(path), 0, -1):
+        parent = path[:length]
         prop = get_property(record.resource_type, parent)
         # The fields that a declared object omits need not start as they do without it.
         is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
         if is_omitted and prop.declaration.initial_value is not ABSENT:
             initial = replace_value({}, parent, prop.get_default(resource=result.live))
             value = get_element(record.resource_type, initial, path)
-            return ABSENT if UNKNOWN in iter_nodes(value) else value
+            if UNKNOWN in iter_nodes(value):
+                return ABSENT
+            return value
     return ABSENT
 
 
 def describe_earlier_value(result: ResourceScanResult, difference: Difference) -> str:
     """Return the snapshot's value as redacted advice."""
     finding = result.redact(replace(difference, revertible=False))  # Hides the hashes of secrets.
-    earlier = "absent" if finding.expected is ABSENT else format_excerpt(finding.expected)
+    earlier = "absent"
+    if finding.expected is not ABSENT:
+        earlier = format_excerpt(finding.expected)
     return f"the scanner's snapshot says that {format_path(finding.path)} was {earlier}"
 
 
@@ -85,16 +96,7 @@ def find_snapshot_refusal(
     for an undeclared field that has this type in the schema. It supplies no key and no part of a document.
     It may also point to the initial value, which is known without it.
     """
-    if not is_from_snapshot(result, difference):
-        return ""
-    own = [item for item in result.without_snapshot or () if overlaps(item.path, [difference.path])]
-    is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in own)
-    is_foreign = any(item.suppression for item in own)
-    is_initial_value = difference.expected == find_initial_value(result, difference.path)
-    claim = replace(difference, expected=ABSENT) if is_initial_value else difference
-    if not is_foreign and (
-        (is_extra and claim.expected is ABSENT) or _is_allowed_difference(result, scanner, claim)
-    ):
+    if not is_from_snapshot(result, difference) or _may_write(result, scanner, difference):
         return ""
     return (
         f"{describe_earlier_value(result, difference)}, but a revert does not take that from a snapshot; "
@@ -102,9 +104,28 @@ def find_snapshot_refusal(
     )
 
 
+def _may_write(result: ResourceScanResult, scanner: ResourceScanner, difference: Difference) -> bool:
+    # These differences are known without the snapshot, so they can be trusted.
+    trusted = [item for item in result.without_snapshot or () if overlaps(item.path, [difference.path])]
+    if any(item.suppression for item in trusted):
+        return False
+
+    # To write the initial value is as safe as to remove the value.
+    if difference.expected == find_initial_value(result, difference.path):
+        difference = replace(difference, expected=ABSENT)
+
+    is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in trusted)
+    if is_extra and difference.expected is ABSENT:
+        return True
+    return _is_allowed_difference(result, scanner, difference)
+
+
 def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> bool:
-    record, live, name = result.record, result.live or {}, str(item.path[0])
+    record = result.record
+    live = result.live or {}
+    name = str(item.path[0])
     prop = get_root_context(record.resource_type).get_child(name)
+
     # The scanned record adds what the template implies.
     properties = {**record.properties, **scanner.state.records[record.logical_id].properties}
     record = replace(record, properties=properties, observed=None)
@@ -112,6 +133,7 @@ def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner,
     record = replace(record, properties=add_stack_tags(record, tags))
     template = resolve_baseline(record, scanner.state, scanner.resolver).values
     declared = _select_fields([template], (name, *get_aliases(record.resource_type, name)))
+
     written = replace_element(record.resource_type, live, item.path, item.expected)
     return _is_allowed(prop, live.get(name, ABSENT), written.get(name, ABSENT), declared)
 
@@ -122,51 +144,80 @@ def _is_allowed(prop: PropertyContext, live: Any, value: Any, declared: Sequence
         return True
     if is_unset(value):
         return not declared and live is not ABSENT
-    if prop.free or is_policy(live) or (prop.is_document and not prop.is_resource_tags):
+    is_document = prop.is_document and not prop.is_resource_tags
+    if prop.free or is_policy(live) or is_document:
         return False
     if isinstance(value, Mapping):
-        old = live if isinstance(live, Mapping) else {}
-        return all(
-            _is_allowed(
-                prop.get_child(key),
-                old.get(key, ABSENT),
-                value.get(key, ABSENT),
-                _select_fields(declared, [key]),
-            )
-            for key in {*old, *value}
-        )
+        return _is_allowed_map(prop, live, value, declared)
     if isinstance(value, list):
-        return _is_allowed_list(prop, live if isinstance(live, list) else [], value, declared)
+        return _is_allowed_list(prop, live, value, declared)
     return not declared and (value in prop.shape.enum or _is_typed_scalar(value, prop.shape.json_types))
 
 
-def _is_allowed_list(
-    prop: PropertyContext, live: list[Any], value: list[Any], declared: Sequence[Any]
+def _is_allowed_map(
+    prop: PropertyContext, live: Any, value: Mapping[str, Any], declared: Sequence[Any]
 ) -> bool:
-    old, new = ([item for item in a if item not in b] for a, b in ((live, value), (value, live)))
-    if prop.shape.unordered or has_elements(prop):
-        old, new = (sorted(side, key=lambda item: get_element_name(item) or "") for side in (old, new))
-    elif len(live) == len(value):
-        old, new = live, value
-    elif (old and new) or [item for item in live if item in value] != [
-        item for item in value if item in live
-    ]:
-        return False  # The snapshot would choose the order.
-    elements = [item for side in declared for item in (side if isinstance(side, list) else [side])]
-    for before, after in zip_longest(old, new, fillvalue=ABSENT):
-        name = get_element_name(after if before is ABSENT else before)
-        candidates = [item for item in elements if get_element_name(item) in (None, name)]
-        # Attributes are strings even if they hold a boolean or a number.
-        is_scalar_attribute = (
-            prop.declared_kind is ComparisonKind.ATTRIBUTES
-            and name == get_element_name(after)
-            and all(_is_typed_scalar(unwrap_pair(side), ("boolean", "number")) for side in (before, after))
-        )
-        if not (
-            (is_scalar_attribute and not candidates) or _is_allowed(prop.element, before, after, candidates)
+    if not isinstance(live, Mapping):
+        live = {}
+    for key in {*live, *value}:
+        declared_fields = _select_fields(declared, [key])
+        if not _is_allowed(
+            prop.get_child(key), live.get(key, ABSENT), value.get(key, ABSENT), declared_fields
         ):
             return False
     return True
+
+
+def _is_allowed_list(prop: PropertyContext, live: Any, value: list[Any], declared: Sequence[Any]) -> bool:
+    if not isinstance(live, list):
+        live = []
+
+    # Line up each old element with the new one that replaces it.
+    old = [item for item in live if item not in value]
+    new = [item for item in value if item not in live]
+    if prop.shape.unordered or has_elements(prop):
+        old = _sort_by_name(old)
+        new = _sort_by_name(new)
+    elif len(live) == len(value):
+        old = live
+        new = value
+    elif (old and new) or _is_reordered(live, value):
+        return False  # The snapshot would choose the order.
+
+    declared_elements = []
+    for item in declared:
+        if isinstance(item, list):
+            declared_elements.extend(item)
+        else:
+            declared_elements.append(item)
+
+    pairs = zip_longest(old, new, fillvalue=ABSENT)
+    return all(_is_allowed_element(prop, before, after, declared_elements) for before, after in pairs)
+
+
+def _sort_by_name(elements: list[Any]) -> list[Any]:
+    return sorted(elements, key=lambda item: get_element_name(item) or "")
+
+
+def _is_reordered(live: list[Any], value: list[Any]) -> bool:
+    """Return whether the elements that both lists have are in a different order."""
+    return [item for item in live if item in value] != [item for item in value if item in live]
+
+
+def _is_allowed_element(prop: PropertyContext, before: Any, after: Any, declared: Sequence[Any]) -> bool:
+    element = after if before is ABSENT else before
+    name = get_element_name(element)
+    candidates = [item for item in declared if get_element_name(item) in (None, name)]
+
+    # Attributes are strings even if they hold a boolean or a number.
+    is_scalar_attribute = (
+        prop.declared_kind is ComparisonKind.ATTRIBUTES
+        and name == get_element_name(after)
+        and all(_is_typed_scalar(unwrap_pair(side), ("boolean", "number")) for side in (before, after))
+    )
+    if is_scalar_attribute and not candidates:
+        return True
+    return _is_allowed(prop.element, before, after, candidates)
 
 
 def _is_typed_scalar(value: Any, json_types: Sequence[str]) -> bool:
@@ -179,5 +230,11 @@ def _is_typed_scalar(value: Any, json_types: Sequence[str]) -> bool:
 
 def _select_fields(parents: Iterable[Any], names: Sequence[str]) -> list[Any]:
     """Return the parents' fields with these names. A parent that is unknown or a text can declare any."""
-    fields = (get_ignoring_case(p, name) if isinstance(p, Mapping) else p for p in parents for name in names)
+    fields = []
+    for parent in parents:
+        for name in names:
+            if isinstance(parent, Mapping):
+                fields.append(get_ignoring_case(parent, name))
+            else:
+                fields.append(parent)
     return [field for field in fields if field is not ABSENT]

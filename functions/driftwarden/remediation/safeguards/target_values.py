@@ -29,19 +29,25 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
         return item
     if not item.revertible:
         return _make_revertible(result, scanner, item)
-    resource_type, earlier = result.record.resource_type, result.live
+
+    resource_type = result.record.resource_type
+    earlier = result.live
     if get_element(resource_type, earlier, item.path) != item.live:
         return item  # Other resources declare the rest of the value.
+
+    # Undo the changes since the snapshot, to get the earlier value.
     for change in result.snapshot_changes:
         if overlaps(change.path, [item.path]):
             earlier = replace_element(resource_type, earlier, change.path, change.expected)
     value = get_element(resource_type, earlier, item.path)
     if value == item.live:
-        initial = find_initial_value(result, item.path) if item.expected is ABSENT else ABSENT
-        return item if initial in (ABSENT, value) else replace(item, expected=initial, source=Source.NONE)
+        return _choose_initial_value(result, item)  # The snapshot has no earlier value.
+
     unset = get_property(resource_type, item.path).declaration.unconfigured_values
     is_removed = is_unset(value) or value in (item.expected, *unset)
-    return item if is_removed else replace(item, expected=value, source=Source.SNAPSHOT)
+    if is_removed:
+        return item
+    return replace(item, expected=value, source=Source.SNAPSHOT)
 
 
 def has_replacement(target: Difference) -> bool:
@@ -50,14 +56,27 @@ def has_replacement(target: Difference) -> bool:
     return is_undeclared and not is_unset(target.expected)
 
 
+def _choose_initial_value(result: ResourceScanResult, item: Difference) -> Difference:
+    if item.expected is not ABSENT:
+        return item
+    initial = find_initial_value(result, item.path)
+    if initial in (ABSENT, item.live):
+        return item
+    return replace(item, expected=initial, source=Source.NONE)
+
+
 def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
     if not result.may_restore(item):
         return item
-    resource_type, parent = result.record.resource_type, item.path[:-1]
+    resource_type = result.record.resource_type
+    parent = item.path[:-1]
     live = get_element(resource_type, result.live, item.path)
     if live != item.live and not is_hashed(item.live):
         return item  # Other resources declare a part of the value.
+
     target = replace(item, live=live, revertible=True)
     if has_elements(get_property(resource_type, parent)):
         target = replace(target, parent=Difference(path=parent, live=get_value(result.live, parent)))
-    return item if live == item.expected or find_snapshot_refusal(result, scanner, target) else target
+    if live == item.expected or find_snapshot_refusal(result, scanner, target):
+        return item
+    return target

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
@@ -31,6 +32,10 @@ class Dependent:
     live: Any = field(repr=False)
     value: Any = field(repr=False)
     reason: str
+
+    def to_difference(self) -> Difference:
+        """Return the change as a difference whose expected value is the new one."""
+        return Difference(path=self.path, expected=self.value, live=self.live)
 
 
 @dataclass(slots=True)
@@ -60,7 +65,9 @@ class CompleteUpdate:
         """Return why the selected items cannot be applied without a change that none of them shows, or ""."""
         shown = {dependent.path for item in selected for dependent in item.dependents}
         extra = sorted({format_path(dependent.path) for dependent in self.dependents} - shown)
-        return format_unplanned(extra) if extra else ""
+        if not extra:
+            return ""
+        return format_unplanned(extra)
 
     def list_caused_by(self, path: Path) -> list[Dependent]:
         """Return the dependent changes that the revert of one path causes."""
@@ -71,12 +78,15 @@ def add_dependents(resource_type: str, desired: DesiredProperties, live: Propert
     """Apply the type's dependencies in declaration order, so that one can cause a later one."""
     update = CompleteUpdate(desired)
     declaration = get_declaration(resource_type)
+    if declaration is None:
+        return update
+
     reverted = [
         path
         for name in sorted(desired.drifted)
         for path in iter_differing_paths(live.get(name, ABSENT), desired.values.get(name, ABSENT), (name,))
     ]
-    for dependency in declaration.dependencies if declaration else ():
+    for dependency in declaration.dependencies:
         causes = _find_causes(dependency, update, reverted, live)
         if causes and dependency.is_triggered_by(update.desired.values, live):
             for dotted in dependency.paths:
@@ -92,16 +102,23 @@ def _find_causes(
     changed = [
         p for p in map(_split, dependency.on) if get_value(live, p) != get_value(update.desired.values, p)
     ]
-    indirect = (cause for item in update.dependents if overlaps(item.path, changed) for cause in item.causes)
-    return (*(path for path in reverted if overlaps(path, changed)), *indirect)
+    causes = [path for path in reverted if overlaps(path, changed)]
+    for earlier in update.dependents:
+        if overlaps(earlier.path, changed):
+            causes += earlier.causes
+    return tuple(causes)
 
 
 def _apply(
     update: CompleteUpdate, dependency: Dependency, path: Path, causes: tuple[Path, ...], live: Properties
 ) -> None:
     desired = update.desired
-    value = dependency.value(desired.values) if callable(dependency.value) else dependency.value
-    before, planned = get_value(live, path), get_value(desired.values, path)
+    value = dependency.value
+    if callable(value):
+        value = value(desired.values)
+
+    before = get_value(live, path)
+    planned = get_value(desired.values, path)
     is_repeated = any(dependent.path == path for dependent in update.dependents)
     if is_repeated or (planned != before and not is_unset(planned)):
         return

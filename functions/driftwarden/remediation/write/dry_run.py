@@ -22,9 +22,15 @@ from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, redact_request_values
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 
-Blocker: TypeAlias = tuple[RefusalKind, str]
 AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], str]
 """Given a finished dry run and a redactor, returns why IAM will deny it, or "". It can add warnings."""
+
+
+class Blocker(NamedTuple):
+    """Why a value cannot be written."""
+
+    kind: RefusalKind
+    reason: str
 
 
 class DryRun(NamedTuple):
@@ -66,20 +72,24 @@ class DryRunner:
         redact = partial(redact_update_text, update=update, baseline=self._baseline)
         try:
             write(update)
+        except UpdateNotSupported as error:
+            return DryRun(blocker=Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, redact(str(error))))
         except UpdateFailed as error:
-            is_unsupported = isinstance(error, UpdateNotSupported)
-            kind = RefusalKind.UPDATE_NOT_SUPPORTED if is_unsupported else RefusalKind.REFUSED
-            return DryRun(blocker=(kind, redact(str(error))))
+            return DryRun(blocker=Blocker(RefusalKind.REFUSED, redact(str(error))))
         except (ReadError, NotAddressableError, ResourceDeletedError) as error:
             reason = redact(str(error)).rstrip(".") or "the resource was deleted"
-            return DryRun(blocker=(RefusalKind.REFUSED, f"the update could not be checked: {reason}"))
+            return DryRun(blocker=Blocker(RefusalKind.REFUSED, f"the update could not be checked: {reason}"))
+
         if update.withheld:
-            return DryRun(blocker=(RefusalKind.UNRESOLVABLE, redact(min(update.withheld.values()))))
+            return DryRun(blocker=Blocker(RefusalKind.UNRESOLVABLE, redact(min(update.withheld.values()))))
         if not update.requests:
             reason = f"no request can make this change; {RESTORE_BY_HAND}"
-            return DryRun(blocker=(RefusalKind.UPDATE_NOT_SUPPORTED, reason))
-        if self._check_access and (denial := self._check_access(update, redact)):
-            return DryRun(blocker=(RefusalKind.REFUSED, denial))
+            return DryRun(blocker=Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason))
+        if self._check_access:
+            denial = self._check_access(update, redact)
+            if denial:
+                return DryRun(blocker=Blocker(RefusalKind.REFUSED, denial))
+
         operations = dict.fromkeys(request.operation for request in update.requests)
         return DryRun(tuple(operations), tuple(map(self._baseline.redactor.redact_text, update.warnings)))
 
@@ -87,10 +97,12 @@ class DryRunner:
         """Return, by name, the drifted properties that must be left out for the others to be written."""
         if not desired.drifted or not self.run(desired).blocker:
             return {}
-        blockers = dict.fromkeys(sorted(desired.drifted), (RefusalKind.REFUSED, ""))
+
+        # Start with all properties blocked, and admit them one at a time.
+        blockers = dict.fromkeys(sorted(desired.drifted), Blocker(RefusalKind.REFUSED, ""))
         # The second pass admits the properties that are valid only together with a later one.
-        for name in [*blockers] * 2:
-            if name in blockers:
+        for _ in range(2):
+            for name in list(blockers):
                 trial = self.run(exclude_properties(desired, blockers.keys() - {name}, self._live))
                 if trial.blocker:
                     blockers[name] = trial.blocker

@@ -31,22 +31,28 @@ def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[Pa
     if desired is None:
         yield {"op": "remove", "path": pointer}
     elif isinstance(desired, Mapping):
-        live_map = live or {}
-        for name, value in desired.items():
-            yield from build_patch_operations(
-                f"{pointer}/{escape_pointer_token(name)}", value, live_map.get(name)
-            )
-        extra = sorted(
-            name for name in live_map.keys() - desired.keys() if not isinstance(live_map[name], Mapping)
-        )
-        yield from ({"op": "remove", "path": f"{pointer}/{escape_pointer_token(name)}"} for name in extra)
+        yield from _iter_map_operations(pointer, desired, live or {})
     elif isinstance(desired, list):
-        desired_items, live_items = set(desired), set(live or ())
-        for op, items in (("add", desired_items - live_items), ("remove", live_items - desired_items)):
-            yield from (_build_list_operation(op, pointer, item) for item in sorted(items))
+        desired_items = set(desired)
+        live_items = set(live or ())
+        for item in sorted(desired_items - live_items):
+            yield _build_list_operation("add", pointer, item)
+        for item in sorted(live_items - desired_items):
+            yield _build_list_operation("remove", pointer, item)
+    elif live is None and pointer.rpartition("/")[0] in _ADDED_MAPS:
+        yield {"op": "add", "path": pointer, "value": number.write(desired)}
     else:
-        is_new = live is None and pointer.rpartition("/")[0] in _ADDED_MAPS
-        yield {"op": "add" if is_new else "replace", "path": pointer, "value": number.write(desired)}
+        yield {"op": "replace", "path": pointer, "value": number.write(desired)}
+
+
+def _iter_map_operations(
+    pointer: str, desired: Mapping[str, Any], live: Mapping[str, Any]
+) -> Iterator[PatchOperation]:
+    for name, value in desired.items():
+        yield from build_patch_operations(f"{pointer}/{escape_pointer_token(name)}", value, live.get(name))
+    for name in sorted(live.keys() - desired.keys()):
+        if not isinstance(live[name], Mapping):
+            yield {"op": "remove", "path": f"{pointer}/{escape_pointer_token(name)}"}
 
 
 def _build_list_operation(op: str, pointer: str, item: str) -> PatchOperation:

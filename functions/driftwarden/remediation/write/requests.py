@@ -30,4 +30,6 @@ def build_request(
 
 def serialize_value(convert: Callable[[Any], Any], value: Any) -> Any:
     """Convert a property value to its request form, using a function or a two-way converter."""
-    return convert.write(value) if isinstance(convert, Converter) else convert(value)
+    if isinstance(convert, Converter):
+        return convert.write(value)
+    return convert(value)

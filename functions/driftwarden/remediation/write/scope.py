@@ -58,9 +58,11 @@ def limit_to_paths(
         if has_elements(get_property(resource_type, path[:-1]))
     }
     limited: Properties = _limit_value(live, desired, (), [path for path in paths if path not in elements])
+
     # Elements with the same key are numbered, so the last one is removed first.
     removed = sorted((path for path, value in elements.items() if value is ABSENT), reverse=True)
-    for path in (*(path for path in elements if path not in removed), *removed):
+    replaced = [path for path in elements if path not in removed]
+    for path in (*replaced, *removed):
         limited = replace_element(resource_type, limited, path, elements[path])
     return limited
 
@@ -87,31 +89,28 @@ def list_written_paths(record: ResourceState, live: Properties, desired: Propert
     for key in {**live, **desired}:
         before = live.get(key, live.get(alternates.get(key, ""), ABSENT))
         after = unwrap_secrets(desired.get(key, ABSENT))
-        paths.extend(
-            iter_differing_elements(
-                record.resource_type,
-                before,
-                try_parse_json(after) if isinstance(before, Mapping) else after,
-                (key,),
-            )
-        )
+        if isinstance(before, Mapping):
+            after = try_parse_json(after)
+        paths.extend(iter_differing_elements(record.resource_type, before, after, (key,)))
     return paths
 
 
 def find_plan_mismatch(scanned: ResourceScanResult, desired: Properties, approved: Collection[Path]) -> str:
     """Return why writing `desired` would not change exactly the `approved` (redacted) paths, or ""."""
-    record, live = scanned.record, scanned.live or {}
+    record = scanned.record
+    live = scanned.live or {}
 
     def describe(path: Path) -> str:
-        before, after = (get_element(record.resource_type, side, path) for side in (live, desired))
-        return format_path(
-            scanned.mask_path(Difference(path=path, live=after if before is ABSENT else before))
-        )
+        value = get_element(record.resource_type, live, path)
+        if value is ABSENT:
+            value = get_element(record.resource_type, desired, path)
+        return format_path(scanned.mask_path(Difference(path=path, live=value)))
 
     paths = [item.path for item in scanned.differences if item.printed_path in approved]
     written = list_written_paths(record, live, desired)
     if extra := [describe(path) for path in written if not is_within(path, paths)]:
         return format_unplanned(extra)
+
     changed = {item.printed_path for item in scanned.differences if overlaps(item.path, written)}
     if missing := sorted(format_path(path) for path in approved if path not in changed):
         return f"the update would not change {', '.join(missing)}, which the selected plan entries show"
@@ -135,11 +134,13 @@ def find_side_effects(
     Comparison rules apply, so timestamps, revision ids and reordered sets are not side effects.
     """
     alternates = get_type_rules(record.resource_type).alternates
-    expected = [*written, *((alternates.get(str(path[0]), path[0]), *path[1:]) for path in written)]
+    expected = list(written)
+    for name, *rest in written:
+        # AWS can return a written property under its alternate name.
+        expected.append((alternates.get(str(name), name), *rest))
+
     differ = ResourceDiffer.from_record(replace(record, observed=before), before, context)
-    return [
-        change
-        for key in {**before, **after}
-        for change in differ.diff_property(key, before.get(key, ABSENT), after.get(key, ABSENT))
-        if not overlaps(change.path, expected)
-    ]
+    changes: list[Difference] = []
+    for key in {**before, **after}:
+        changes += differ.diff_property(key, before.get(key, ABSENT), after.get(key, ABSENT))
+    return [change for change in changes if not overlaps(change.path, expected)]

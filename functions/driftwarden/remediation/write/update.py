@@ -124,13 +124,18 @@ class UpdateContext:
 
         The main call of `spec` is sent on first use.
         """
-        source, other = self.read_context, copy.copy(self)
+        source = self.read_context
+        other = copy.copy(self)
         service_id = self.fill(spec.update_handler.service_id)
-        record = self.record if service_id is ABSENT else replace(self.record, physical_id=service_id)
+        record = self.record
+        if service_id is not ABSENT:
+            record = replace(record, physical_id=service_id)
+
         other.spec = spec
         other.read_context = ReadContext(spec, record, source.access, source.siblings, source.properties)
         other.read_context.prefetch_cache = source.prefetch_cache
-        other.id, other.parts = other.read_context.id, other.read_context.parts
+        other.id = other.read_context.id
+        other.parts = other.read_context.parts
         other._declared_operations = _index_operations(spec)
         other._main_is_unread = True
         return other
@@ -177,18 +182,15 @@ class UpdateContext:
 
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
         """Diff a list by `key`. Return (missing or changed desired entries, extra live entries)."""
-        desired, live = (
-            index_by(key, get_path(properties, path)) for properties in (self.desired, self.live)
-        )
+        desired = index_by(key, get_path(self.desired, path))
+        live = index_by(key, get_path(self.live, path))
         changed = [entry for name, entry in desired.items() if live.get(name) != entry]
         return changed, [entry for name, entry in live.items() if name not in desired]
 
     def diff_tags(self, property_name: str = "Tags") -> tuple[dict[str, str], list[str]]:
         """Return the tags to set and the keys to remove, excluding tags written by AWS."""
-        desired, live = (
-            get_user_tags(properties.get(property_name), self.record)
-            for properties in (self.desired, self.live)
-        )
+        desired = get_user_tags(self.desired.get(property_name), self.record)
+        live = get_user_tags(self.live.get(property_name), self.record)
         changed = {key: value for key, value in desired.items() if live.get(key) != value}
         return changed, sorted(live.keys() - desired.keys())
 
@@ -260,6 +262,7 @@ class UpdateContext:
             )
         if self._clients is None:
             return self._simulate(operation, params)
+
         client = self._clients.single_attempt_client(service, region or self.region)
         params = convert_scalars(client.meta.service_model.operation_model(operation).input_shape, params)
         retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
@@ -269,15 +272,14 @@ class UpdateContext:
             self._require_unchanged_stack(f"{service}:{operation}")
             self.requests.append(WriteRequest(operation, action, params))
             try:
-                return check_failed_entries(
-                    getattr(client, xform_name(operation))(**params), f"{service}:{operation}"
-                )
+                response = getattr(client, xform_name(operation))(**params)
+                return check_failed_entries(response, f"{service}:{operation}")
             except ClientError as error:
                 code = get_error_code(error)
                 if code in already_applied_codes:
                     return ABSENT
-                pause = next(delays, None) if code in retryable else None
-                if pause is None:
+                pause = next(delays, None)
+                if code not in retryable or pause is None:
                     raise build_update_error(error, f"{service}:{operation}", code, action) from error
                 self._pause(pause)
             except ParamValidationError as error:
@@ -293,6 +295,7 @@ class UpdateContext:
         api = self.read_context.access.clients.retrying_client(service, self.region).meta.service_model
         if operation not in api.operation_names:
             raise UpdateFailed(f"the installed botocore does not know {service}:{operation}; upgrade it")
+
         model = api.operation_model(operation)
         tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
         params = convert_scalars(model.input_shape, {**tokens, **params})
@@ -300,7 +303,9 @@ class UpdateContext:
             raise build_validation_error(f"{service}:{operation}")
         self.requests.append(WriteRequest(operation, action, params))
         generator = ArgumentGenerator(use_member_names=True)
-        return generator.generate_skeleton(model.output_shape) if model.output_shape else {}
+        if not model.output_shape:
+            return {}
+        return generator.generate_skeleton(model.output_shape)
 
     def _require_unchanged_stack(self, operation: str) -> None:
         try:
@@ -322,9 +327,9 @@ class UpdateContext:
 
         A timeout is a failure only if another request must follow, so it is `call` that raises.
         """
-        if self._clients is None:
+        if self._clients is None or self.has_timed_out:
             return False
-        for pause in () if self.has_timed_out else self._timeouts.poll_delays:
+        for pause in self._timeouts.poll_delays:
             if condition():
                 return True
             self._pause(pause)
@@ -353,7 +358,9 @@ def is_unset(value: Any) -> bool:
 
 def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
     """Convert a tag list or map to a dict, excluding tags written by AWS."""
-    pairs: dict[str, str] = tag_map.read([] if value in (None, ABSENT) else value)
+    if value in (None, ABSENT):
+        return {}
+    pairs: dict[str, str] = tag_map.read(value)
     return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key, record)}
 
 
@@ -370,13 +377,16 @@ def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
 def list_write_operations(write: AnyWrite) -> tuple[Write, ...]:
     """Return one `Write` for each API operation that a write declaration may call."""
     if isinstance(write, CustomWrite):
-        return tuple(Write(call) if isinstance(call, str) else call for call in write.calls)
+        return tuple(map(_to_write, write.calls))
     if isinstance(write, Write):
         return (write,)
     if isinstance(write, ListWrite):
         return tuple(Write(operation) for operation in dict.fromkeys((write.add, write.remove)) if operation)
-    actions = write.actions or ("", "")
-    return tuple(
-        Write(operation, action=action)
-        for operation, action in zip((write.untag, write.tag), (actions[1], actions[0]), strict=True)
-    )
+    tag_action, untag_action = write.actions or ("", "")
+    return Write(write.untag, action=untag_action), Write(write.tag, action=tag_action)
+
+
+def _to_write(call: str | Write) -> Write:
+    if isinstance(call, str):
+        return Write(call)
+    return call

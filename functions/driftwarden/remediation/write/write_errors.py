@@ -58,7 +58,9 @@ def build_validation_error(operation: str) -> UpdateFailed:
 def build_update_error(error: ClientError, operation: str, code: str, action: str) -> UpdateFailed:
     """Return the error for a failed write, with advice if the IAM `action` was denied."""
     message = get_error_message(error)
-    detail = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    denied = code in ACCESS_DENIED_CODES or find_denied_action(message)
-    hint = f". {advise_on_denied_write(action, message)}" if denied else ""
-    return UpdateFailed(f"{detail}{hint}", code=code)
+    text = f"{operation} failed with {code or 'no error code'}"
+    if message:
+        text += f" ({message})"
+    if code in ACCESS_DENIED_CODES or find_denied_action(message):
+        text += f". {advise_on_denied_write(action, message)}"
+    return UpdateFailed(text, code=code)

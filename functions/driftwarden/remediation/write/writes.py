@@ -49,27 +49,32 @@ def apply_update(update: UpdateContext) -> None:
     if declaration and declaration.recreation and not update.live:
         _recreate(declaration.recreation.writes, update.switch_declaration(declaration))
         return
-    spec = declaration if update.spec.service == CLOUD_CONTROL else None
-    if spec is not None:
-        _run_service_checks(update.switch_declaration(spec))
-    if spec is not None and (names := update.drifted & {*spec.update_handler.service_properties}):
-        # The patch is first, because it sends the live value of these properties.
-        patch = update.limit_to(update.drifted - names)
-        _run_writes(patch)
-        update = patch.switch_declaration(spec).limit_to(names)
+
+    if declaration is not None and update.spec.service == CLOUD_CONTROL:
+        _run_service_checks(update.switch_declaration(declaration))
+        # Some properties are written through the service's own API instead.
+        if names := update.drifted.intersection(declaration.update_handler.service_properties):
+            # The patch is first, because it sends the live value of these properties.
+            patch = update.limit_to(update.drifted - names)
+            _run_writes(patch)
+            update = patch.switch_declaration(declaration).limit_to(names)
+
     _run_writes(update)
     if update.has_timed_out:
         raise UpdateInProgress("it was still being updated when the wait timed out")
 
 
 def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> None:
-    fields = {
-        update.spec.properties.get(name, Prop()).request_path or name: (
-            json_document.write(value) if is_policy(value) else value
-        )
-        for name, value in update.desired.items()
-        if not is_unset(value)
-    }
+    fields = {}
+    for name, value in update.desired.items():
+        if is_unset(value):
+            continue
+        request_path = update.spec.properties.get(name, Prop()).request_path or name
+        if is_policy(value):
+            fields[request_path] = json_document.write(value)
+        else:
+            fields[request_path] = value
+
     for write in writes:
         if isinstance(write, CustomWrite):
             write.run(update)
@@ -90,8 +95,11 @@ def _run_writes(update: UpdateContext) -> None:
                         steps += ((write, removal) for removal in step() or ())
             except UpdateFailed as error:
                 errors.append(error)
+
+    if len(errors) == 1:
+        raise errors[0]
     if errors:
-        raise errors[0] if len(errors) == 1 else UpdateFailed("; ".join(map(str, errors)))
+        raise UpdateFailed("; ".join(map(str, errors)))
 
 
 def _is_independent(write: AnyWrite, update: UpdateContext) -> bool:
@@ -109,7 +117,8 @@ def _start_write(write: AnyWrite, update: UpdateContext) -> Iterator[_Step]:
         if any(map(update.differs, _list_paths(update, write))):
             _run_check(write, update)
             write.run(update)
-            yield from [partial(write.remove, update)] if write.remove else ()
+            if write.remove:
+                yield partial(write.remove, update)
     elif isinstance(write, TagWrite):
         _update_tags(write, update)
     elif isinstance(write, ListWrite):
@@ -126,8 +135,10 @@ def _run_service_checks(update: UpdateContext) -> None:
     for write in update.spec.writes:
         if isinstance(write, TagWrite):
             continue
-        is_always_sent = isinstance(write, Write) and write.sent_by_handler
-        if any(map(update.differs, update.drifted if is_always_sent else _list_paths(update, write))):
+        paths = _list_paths(update, write)
+        if isinstance(write, Write) and write.sent_by_handler:
+            paths = update.drifted  # The handler sends it with every update.
+        if any(map(update.differs, paths)):
             _run_check(write, update)
 
 
@@ -177,7 +188,12 @@ def map_request_fields(spec: ResourceType, write: Write) -> dict[str, RequestFie
     """Map property paths to (request field, serializer). Raises LookupError if a serializer is missing."""
     if write.style == "bare":
         return {}
-    prefix = "/" if write.style == "changes" else f"{write.request_path}." if write.request_path else ""
+
+    prefix = ""
+    if write.style == "changes":
+        prefix = "/"
+    elif write.request_path:
+        prefix = f"{write.request_path}."
     return {
         path: (prop.request_path or prefix + spec.to_api_name(path), get_serializer(spec, path))
         for path, prop in get_written_properties(spec, write).items()
@@ -202,11 +218,9 @@ def _can_unset(prop: Prop) -> bool:
 def _unsets(write: AnyWrite, prop: Prop) -> bool:
     if isinstance(write, Write):
         return write.style in {"whole", "put", "bare"} or prop.reset_value is not ABSENT
-    return (
-        write.can_unset
-        if isinstance(write, CustomWrite)
-        else not isinstance(write, ListWrite) or bool(write.remove)
-    )
+    if isinstance(write, CustomWrite):
+        return write.can_unset
+    return not isinstance(write, ListWrite) or bool(write.remove)
 
 
 def get_tag_fields(spec: ResourceType, write: TagWrite) -> tuple[str, str]:
@@ -218,6 +232,7 @@ def _update_tags(write: TagWrite, update: UpdateContext) -> None:
     name = next(iter(get_written_properties(update.spec, write)))
     if name not in update.drifted:
         return
+
     to_set, to_remove = update.diff_tags(name)
     params = update.fill(write.params)
     tags_path, keys_path = get_tag_fields(update.spec, write)
@@ -234,12 +249,14 @@ def _update_tags(write: TagWrite, update: UpdateContext) -> None:
 
 
 def _write(write: Write, update: UpdateContext) -> None:
+    """Send the requests of one write, in the form that `Write.style` describes."""
     if any(update.differs(path) and update.is_unset(path) for path in get_removed_paths(update.spec, write)):
         _send(write, update, update.fill(write.params), {})
     if write.style == "bare":
         if any(map(update.differs, get_written_properties(update.spec, write))):
             _send(write, update, update.fill(write.params), {})
         return
+
     values = dict(_iter_request_values(write, update))
     if write.style == "each":
         for path, (member, value) in values.items():
@@ -261,7 +278,10 @@ def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[tuple[
         drifted = update.differs(path)
         if path in update.omitted or not (drifted or send_all):
             continue
-        value = update.get_desired(path) if drifted else get_path(update.live, path)
+        if drifted:
+            value = update.get_desired(path)
+        else:
+            value = get_path(update.live, path)
         serialized = _serialize(write, update.spec.properties[path], convert, value)
         if serialized is not ABSENT:
             yield path, (member, serialized)
@@ -270,8 +290,12 @@ def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[tuple[
 def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
     """Return the request form of a value, or ABSENT to omit it."""
     if is_unset(value):
-        value = ABSENT if write.style == "put" else prop.reset_value
-    return value if value is ABSENT or value is None else convert(value)
+        if write.style == "put":
+            return ABSENT
+        value = prop.reset_value
+    if value is ABSENT or value is None:
+        return value
+    return convert(value)
 
 
 def _iter_patch_operations(
@@ -280,14 +304,17 @@ def _iter_patch_operations(
     for path, (pointer, desired) in values.items():
         convert = get_serializer(update.spec, path)
         live = _serialize(write, update.spec.properties[path], convert, get_path(update.live, path))
-        yield from patches.build_patch_operations(
-            pointer.rstrip("/"), desired, None if live is ABSENT else live
-        )
+        if live is ABSENT:
+            live = None
+        yield from patches.build_patch_operations(pointer.rstrip("/"), desired, live)
 
 
 def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> None:
     params = update.fill(write.params, member=member, value=value)
-    _send(write, update, params, {} if has_value_placeholder(write.params) else {member: value})
+    if has_value_placeholder(write.params):
+        _send(write, update, params, {})
+    else:
+        _send(write, update, params, {member: value})
 
 
 def has_value_placeholder(params: Any) -> bool:

@@ -15,7 +15,8 @@ from driftwarden.core.model import (
 )
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
-from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
+from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import resolve_baseline
 from tests.support.reverts.planning import expect_refusal, expect_resolved, expect_step, plan_subject

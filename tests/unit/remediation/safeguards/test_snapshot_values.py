@@ -14,7 +14,8 @@ from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Acceptance, Path, Properties, ResourceState
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
-from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
+from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.remediation.safeguards.snapshot_values import (
     SNAPSHOT_LABEL,
     describe_earlier_value,

@@ -13,7 +13,8 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.remediation.apply.verification import WriteVerifier
-from driftwarden.remediation.plan.planner import ResourcePlan, plan_resource
+from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.remediation.write.cloud_control.patch import Patch
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties

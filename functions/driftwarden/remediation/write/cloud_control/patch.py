@@ -63,6 +63,7 @@ def build_patch(
     schema = get_schema(name) or TypeSchema(name=name, root=Shape())
     if not schema.updatable:
         return Patch(refused=_refuse(drifted, f"Cloud Control has no update handler for {name}"))
+
     handler = get_update_handler(name)
     builder = _ModelBuilder(
         record=record,
@@ -74,14 +75,17 @@ def build_patch(
         stored=stored,
         omitted=[tuple(path.split(".")) for path in omitted],
     )
+
     model, notes = builder.build(drifted)
     problems = {**builder.validator.find_problems(model), **notes.unknown}
     if blocking := [reason for top, reason in sorted(problems.items()) if top not in drifted]:
         return Patch(refused=_refuse(drifted, f"Cloud Control sends all properties, and {blocking[0]}"))
     if problems:
         return Patch(refused={top: f"{reason}; {RESTORE_BY_HAND}" for top, reason in problems.items()})
+
+    unchanged_model, _ = builder.build(())
     # A drifted write-only value is in both models.
-    if model == builder.build(())[0] and not any(path[0] in drifted for path in schema.write_only):
+    if model == unchanged_model and not any(path[0] in drifted for path in schema.write_only):
         return Patch(refused=_refuse(drifted, "Cloud Control cannot change this value"))
     return Patch(operations=list(_iter_operations("", model, stored)), warnings=tuple(notes.warnings))
 
@@ -105,16 +109,20 @@ class _ModelBuilder:
 
     def build(self, drifted: Collection[str]) -> tuple[Model, ModelNotes]:
         """Return the stored model with these properties reverted, in the form that the handler accepts."""
-        model, notes = dict(self.stored), ModelNotes()
+        model = dict(self.stored)
+        notes = ModelNotes()
         alternates = get_type_rules(self.record.resource_type).alternates
         for name in sorted(drifted):
-            is_renamed = name not in model and alternates.get(name) in model
-            target = alternates[name] if is_renamed else name
+            target = name
+            if name not in model and alternates.get(name) in model:
+                target = alternates[name]
             model[target] = self._revert((name,), model.get(target, ABSENT), notes)
+
         model = unwrap_secrets(model)  # Also copies the model and drops ABSENT values.
         self.restorer.restore(model, {**self.live, **_select(self.desired, drifted)}, notes)
         for path in self.omitted:
             model = replace_value(model, path, ABSENT)
+
         model = self.validator.convert_types(model)
         for name in filter(is_tag_property, drifted):
             self._keep_system_tags(model, name)
@@ -127,7 +135,8 @@ class _ModelBuilder:
 
         This keeps the fields that only Cloud Control returns.
         """
-        desired, live = get_value(self.desired, path), get_value(self.live, path)
+        desired = get_value(self.desired, path)
+        live = get_value(self.live, path)
         if desired == live:
             return stored
         if desired is ABSENT:
@@ -148,16 +157,19 @@ class _ModelBuilder:
         return default
 
     def _iter_defaults(self, path: SchemaPath) -> Iterator[Any]:
-        name, dotted = self.record.resource_type, ".".join(path)
+        name = self.record.resource_type
+        dotted = ".".join(path)
         prop = get_property(name, path)
         yield self.handler.reset_values.get(dotted, ABSENT)
         yield prop.get_default(get_value(self.desired, path[:-1]), self.desired)
-        if (declared := get_declared_properties(name).get(dotted)) and declared.writes:
+        declared = get_declared_properties(name).get(dotted)
+        if declared and declared.writes:
             yield declared.reset_value
 
     def _keep_system_tags(self, model: Model, name: str) -> None:
         """Keep the tags that AWS wrote. A handler would try to remove them, which AWS rejects."""
-        stored, tags = self.stored.get(name), model.get(name)
+        stored = self.stored.get(name)
+        tags = model.get(name)
         if isinstance(stored, Mapping) and isinstance(tags, dict | None):
             if entries := {key: value for key, value in stored.items() if self._is_system_key(key)}:
                 model[name] = entries | (tags or {})
@@ -186,9 +198,12 @@ def _iter_operations(pointer: str, value: Any, stored: Any) -> Iterator[dict[str
     """
     if value == stored:
         return
+
+    are_maps = isinstance(value, Mapping) and isinstance(stored, Mapping)
+    is_root = not pointer
     if value is ABSENT:
         yield {"op": "remove", "path": pointer}
-    elif isinstance(value, Mapping) and isinstance(stored, Mapping) and (stored or not pointer):
+    elif are_maps and (stored or is_root):
         for key in sorted({*value, *stored}):
             inner = f"{pointer}/{escape_pointer_token(key)}"
             yield from _iter_operations(inner, value.get(key, ABSENT), stored.get(key, ABSENT))

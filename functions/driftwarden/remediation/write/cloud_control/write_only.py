@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import partial, reduce
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.lossy_text import may_be_damaged
@@ -47,13 +47,15 @@ class WriteOnlyRestorer:
     ) -> None:
         self._declared = _mark_unknown(record.properties, template, is_lossy=record.has_lossy_text)
         self._optional = [tuple(path.split(".")) for path in handler.resent_if_known]
-        paths = [
-            path
-            for path in schema.write_only
-            if is_declared(record.properties, path)
-            and not _is_excluded(path, schema, handler)
-            and not is_within(path[:-1], schema.write_only)
-        ]
+
+        paths = []
+        for path in schema.write_only:
+            if not is_declared(record.properties, path) or _is_excluded(path, schema, handler):
+                continue
+            # A field of a write-only object is restored together with that object.
+            if not is_within(path[:-1], schema.write_only):
+                paths.append(path)
+
         # AWS rejects any operation that adds a create-only value.
         create_only = [path for path in schema.create_only if is_declared(record.properties, path)]
         self._unsendable = [path for path in paths if any(is_within(inner, [path]) for inner in create_only)]
@@ -63,6 +65,7 @@ class WriteOnlyRestorer:
         """Change `model` in place. Values in `current`, which a service API returned, take precedence."""
         for path in self._unsendable:
             notes.warnings.append(f"{'.'.join(path)}: it cannot be read or sent again; check it afterwards")
+
         added = []
         for path in self._paths:
             self._add_hidden_parent(model, path[:-1])
@@ -80,7 +83,8 @@ class WriteOnlyRestorer:
 
     def _add_hidden_parent(self, model: Model, path: SchemaPath) -> None:
         """Add an object that AWS omits because all of its declared fields are write-only."""
-        declared, outer = get_value(self._declared, path), get_value(model, path[:-1])
+        declared = get_value(self._declared, path)
+        outer = get_value(model, path[:-1])
         is_hidden_object = isinstance(declared, Mapping) and all(
             (*path, key) in self._paths for key in declared
         )
@@ -91,15 +95,19 @@ class WriteOnlyRestorer:
         """Copy the value at `path` from `declared` to `target`. Return whether it was missing."""
         if declared is UNKNOWN:
             raise _UnknownValueError
-        name, rest = path[0], path[1:]
+        name = path[0]
+        rest = path[1:]
         if name == WILDCARD and isinstance(declared, list) and isinstance(target, list):
             items = [item for item in declared if item is UNKNOWN or is_declared(item, rest)]
             pairs = [(_find_element(item, declared, target), item) for item in items]
-            return sum(self._restore(element, item, rest, current) for element, item in pairs) > 0
+            were_missing = [self._restore(element, item, rest, current) for element, item in pairs]
+            return any(were_missing)
+
         if not (isinstance(target, dict) and isinstance(declared, Mapping) and name in declared):
             return False
         if rest:
             return self._restore(target.get(name), declared[name], rest, current)
+
         known = _overlay(current, target.get(name, ABSENT))
         value = _overlay(declared[name], known)
         if find_new_placeholder(value, known):
@@ -126,9 +134,12 @@ def _is_excluded(path: SchemaPath, schema: TypeSchema, handler: UpdateHandler) -
 
 def _is_optional_password(path: SchemaPath, root: Shape) -> bool:
     """Match a password that a service keeps if it is omitted. Sending it would undo a rotation."""
-    shape = reduce(
-        lambda outer, name: outer.element if name == WILDCARD else outer.get_field(name), path, root
-    )
+    shape = root
+    for name in path:
+        if name == WILDCARD:
+            shape = shape.element
+        else:
+            shape = shape.get_field(name)
     return bool(_PASSWORD.search(path[-1])) and not shape.required
 
 
@@ -141,18 +152,24 @@ def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
     if isinstance(declared, Mapping) and isinstance(resolved, Mapping):
         return {key: mark(item, resolved.get(key, UNKNOWN)) for key, item in declared.items()}
     if isinstance(declared, list) and isinstance(resolved, list):
-        return list(map(mark, declared, resolved)) if len(declared) == len(resolved) else UNKNOWN
+        if len(declared) != len(resolved):
+            return UNKNOWN
+        return list(map(mark, declared, resolved))
     if is_lossy and may_be_damaged(declared, ABSENT):
         return UNKNOWN
     is_parsed = isinstance(declared, str) and isinstance(resolved, Mapping | list)
-    return UNKNOWN if is_parsed and is_hidden(declared) else resolved
+    if is_parsed and is_hidden(declared):
+        return UNKNOWN
+    return resolved
 
 
 def _overlay(base: Any, value: Any) -> Any:
     """Return `value`, with its missing and masked parts taken from `base`."""
     if isinstance(base, Mapping) and isinstance(value, Mapping):
         return {key: _overlay(base.get(key, ABSENT), value.get(key, ABSENT)) for key in {**base, **value}}
-    return base if value is ABSENT or (base is not ABSENT and is_hidden(value)) else value
+    if value is ABSENT or (base is not ABSENT and is_hidden(value)):
+        return base
+    return value
 
 
 def _find_element(item: Any, declared: list[Any], elements: list[Any]) -> Any:
@@ -165,12 +182,18 @@ def _find_element(item: Any, declared: list[Any], elements: list[Any]) -> Any:
     """
     if (name := get_element_name(item)) is not None:
         return next((element for element in elements if get_element_name(element) == name), None)
+
     scores = [_count_equal_values(item, element) for element in elements]
     best = max(scores, default=0)
     if item is UNKNOWN or scores.count(best) > 1:
         raise _UnknownValueError
-    element = elements[scores.index(best)] if elements else None
-    return None if any(_count_equal_values(other, element) > best for other in declared) else element
+    if not elements:
+        return None
+
+    element = elements[scores.index(best)]
+    if any(_count_equal_values(other, element) > best for other in declared):
+        return None
+    return element
 
 
 def _count_equal_values(declared: Any, value: Any) -> int:

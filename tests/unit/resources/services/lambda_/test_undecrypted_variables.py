@@ -19,7 +19,8 @@ from driftwarden.core.model import (
     StackState,
     StateOrigin,
 )
-from driftwarden.remediation.plan.planner import ResolvedStep, plan_resource
+from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.step import ResolvedStep
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult

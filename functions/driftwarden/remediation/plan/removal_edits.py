@@ -1,0 +1,81 @@
+"""Edits that take undeclared values out of a resource's properties. Their values are not redacted."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare.elements import replace_element
+from driftwarden.core.model import ABSENT, Path, Properties
+from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.remediation.write.desired import DesiredProperties
+
+
+@dataclass(frozen=True, slots=True)
+class RemovalEdit:
+    """Removes elements from a list or map, or any other value entirely."""
+
+    path: Path
+    removed: Any
+    replacement: Any = ABSENT
+    """The value to write if nothing remains."""
+    defaults: Sequence[Any] = ()
+    """The elements that replace removed attributes, which cannot be unset."""
+
+    def apply(self, values: Properties) -> Properties:
+        """Return a copy of the properties without the removed value."""
+        if not isinstance(get_value(values, self.path[:-1]), Mapping):
+            return values
+        edited: Properties = replace_value(values, self.path, self._remove_from(get_value(values, self.path)))
+        return edited
+
+    def _remove_from(self, value: Any) -> Any:
+        rest = _subtract(value, self.removed)
+        if self.defaults:
+            return [*rest, *self.defaults]
+        if rest is not ABSENT and rest != []:
+            return rest
+        if self.replacement is ABSENT:
+            return rest
+        return self.replacement
+
+
+@dataclass(frozen=True, slots=True)
+class ValueEdit:
+    """Overwrites an undeclared value or attribute."""
+
+    resource_type: str
+    path: Path
+    value: Any
+
+    def apply(self, values: Properties) -> Properties:
+        """Return a copy of the properties with the new value."""
+        return {**values, **replace_element(self.resource_type, values, self.path, self.value)}
+
+
+def apply_edits(desired: DesiredProperties, edits: Sequence[RemovalEdit | ValueEdit]) -> DesiredProperties:
+    """Return a copy of `desired` with the edits applied, and their properties marked as drifted."""
+    values: Properties = desired.values
+    for edit in edits:
+        values = edit.apply(values)
+    return replace(desired, values=dict(values), drifted=desired.drifted | {str(e.path[0]) for e in edits})
+
+
+def _subtract(value: Any, removed: Any) -> Any:
+    """Return `value` without `removed`. If nothing remains, return [] for a list and ABSENT otherwise."""
+    if isinstance(value, list) and isinstance(removed, list):
+        return [item for item in value if item not in removed]
+    if not (isinstance(value, Mapping) and isinstance(removed, Mapping)) or value == removed:
+        return ABSENT
+
+    remaining = {}
+    for key, item in value.items():
+        rest = item
+        if key in removed:
+            rest = _subtract(item, removed[key])
+            if rest == []:
+                continue
+        if rest is not ABSENT:
+            remaining[key] = rest
+    return remaining
