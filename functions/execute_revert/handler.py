@@ -55,6 +55,7 @@ def _verify_approval(
     """
     decision = environment.load_verified_decision(run)
     run_info = environment.verifier.require_execution(execution, environment.run_arn)
+
     expand_plan_id = environment.audit_store.expand_plan_id
     for decision_execution in decision.executions:
         source = environment.verifier.require_execution(decision_execution, environment.decide_arn)
@@ -66,6 +67,7 @@ def _verify_approval(
                 f"The stored decision on plan {run.plan_id} does not match the input of {source.arn}. "
                 "No action was taken. Check the object's version history to find who wrote it."
             )
+
     if len(decision.executions) < environment.approvals:
         raise UnverifiedInvocationError(
             f"The stored decision on plan {run.plan_id} has {len(decision.executions)} of "

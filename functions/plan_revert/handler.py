@@ -53,6 +53,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         stack_id = environment.find_stack_by_name(
             request.stack, request.region, request.source, request.account
         )
+
     with environment.suggest_known_stacks(stack_id):
         stack = environment.get_revertible_stack(stack_id)
         stack.check_writer_exists()
@@ -61,9 +62,11 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     # The scan fetches only the secrets that it needs, but the requester may have typed any of them.
     if isinstance(scan.scanner.resolver, LiveResolver):
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
+
     if isinstance(request, FindingsRequest):
         scope = resolve_findings(request.findings, scan)
     else:
+        # An empty `construct_path` stays unset, because the plan id covers each field that is set.
         construct = request.model_dump(include={"construct_path"}, exclude_defaults=True)
         scope = PlanScope(removals=request.removals, **construct)
     unlimited = stack.create_plan(limit_scan(scan, scope))
@@ -72,6 +75,10 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         content = content.model_copy(update={"last_ended_at": ended_at})
     plan = build_plan_document(content, now=datetime.now(UTC))
     key = environment.audit_store.put_plan(plan)
+
+    requested_by = request.requested_by
+    if requested_by:
+        requested_by = stack.redactor.redact_text(requested_by)
     response = {
         "planId": plan.plan_id,
         "account": stack_id.account,
@@ -82,28 +89,25 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         "resources": len(content.resources),
         "removals": len(content.removals),
         "refused": len(content.refused),
-        "requestedBy": request.requested_by and stack.redactor.redact_text(request.requested_by),
+        "requestedBy": requested_by,
         "why": "",
     }
     logger.info("Plan created", extra={"result": response})
+
     if not content.list_items():
-        nested = [] if scope.paths else _list_drifted_nested_stacks(environment, stack_id)
+        nested = []
+        if not scope.paths:
+            nested = _list_drifted_nested_stacks(environment, stack_id)
         explanation = _explain_empty_plan(content, unlimited, scan.scanner.state, nested)
         return {**response, **explanation, "number": 0, "name": "", "review": {}}
+
     # The review is checked against the stored plan, which an earlier request may have written.
     plan = environment.audit_store.get_plan(stack.ref, plan.plan_id)
     digests = digest_masked_values(content, environment.clients, environment.key_arn)
-    return {
-        **response,
-        "review": build_review(
-            plan,
-            environment.build_approval_links(plan),
-            digests,
-            environment.audit_store.get_editors(plan.plan),
-        )
-        | {"reason": stack.redactor.redact_text(request.reason)},
-        **find_next_run(plan.plan_id, environment),
-    }
+    links = environment.build_approval_links(plan)
+    review = build_review(plan, links, digests, environment.audit_store.get_editors(plan.plan))
+    review["reason"] = stack.redactor.redact_text(request.reason)
+    return {**response, "review": review, **find_next_run(plan.plan_id, environment)}
 
 
 def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> list[str]:
@@ -129,16 +133,18 @@ def _explain_empty_plan(
         blockers = blockers or ["the selected findings have no value that can be written"]
     elif unlimited.removals and not (content.scope and content.scope.removals):
         blockers.append(_REMOVALS_ADVICE)
-    advice = f". {render_nested_advice(nested, content.stack_id)}" if nested else ""
+
+    advice = ""
+    if nested:
+        advice = f". {render_nested_advice(nested, content.stack_id)}"
+
     if blockers:
         reasons = [shorten(text, _MAX_REASON_LENGTH) for text in truncate_list(blockers, _MAX_LISTED)]
         explanation = "; ".join(reasons) + advice
-        is_left_out = {item.kind for item in content.refused} == {RefusalKind.LEFT_ALONE}
-        verdict = (
-            "Every finding was left out, so no approval was requested"
-            if is_left_out
-            else "None of the drift can be reverted"
-        )
+        if {item.kind for item in content.refused} == {RefusalKind.LEFT_ALONE}:
+            verdict = "Every finding was left out, so no approval was requested"
+        else:
+            verdict = "None of the drift can be reverted"
         return {"outcome": "nothingRevertible", "why": f"{verdict}: {explanation}"}
     if nested:
         return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
@@ -156,11 +162,13 @@ def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment)
     decision = environment.load_verified_decision(run)
     approved = environment.load_plan(run).plan
     stack = environment.get_revertible_stack(approved.stack_id)
+
     rescan = stack.scan()
     scope = approved.scope or PlanScope()
     current = limit_plan(stack.create_plan(limit_scan(rescan, scope)), scope)
     verified = verify_resources(decision, current, check_approved(approved, rescan))
     stale = list_stale_paths(approved, rescan)
+
     verification = Verification(
         **decision.run_fields,
         verified_at=format_timestamp(datetime.now(UTC)),

@@ -59,6 +59,7 @@ def _identify(event: dict[str, Any], execution: str, environment: GateEnvironmen
 def _process_decision(
     request: DecisionRequest, caller: ExecutionInfo, environment: GateEnvironment
 ) -> dict[str, Any]:
+    """Store the decision unless the run already has one. Then deliver the stored decision to the run."""
     audit_store = environment.audit_store
     plan_id = audit_store.expand_plan_id(request.plan_id)
     approvals, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
@@ -67,20 +68,28 @@ def _process_decision(
             f"{caller.name} decided on an earlier request for plan {plan_id}, which has ended; nothing was "
             "changed. Submit a new decision for the pending request."
         )
+
     stored, etag = audit_store.get_decision_with_etag(plan_id, approvals[0].number)
-    forgery_error = _detect_forgery(stored, approvals[0], run, environment) if etag else None
+    forgery_error = None
+    if etag:  # An object exists, although it may be malformed.
+        forgery_error = _detect_forgery(stored, approvals[0], run, environment)
     # Once the run no longer waits, a forged decision is preserved as evidence.
     if forgery_error and not environment.verifier.find_waiting_state(run):
         raise forgery_error
+
     proposed = None
     if stored is None or forgery_error:
         proposed = _build_new_decision(approvals[0], run, request, environment)
         if proposed.decision == "approve" and environment.approvals > 1:
             proposed = add_vote(proposed, run, environment)
-            if (missing := environment.approvals - len(proposed.executions)) > 0:
+            missing = environment.approvals - len(proposed.executions)
+            if missing > 0:
                 return _build_response(proposed, missing, run)
         stored = _store_decision(proposed, environment, forgery_error, etag)
-    delivered = run.status == RUNNING and resume_execution(environment.clients, approvals, stored)
+
+    delivered = False
+    if run.status == RUNNING:
+        delivered = resume_execution(environment.clients, approvals, stored)
     is_own_decision = request.execution in stored.executions
     if not is_own_decision and not (delivered and stored.decision == request.decision):
         raise build_already_decided_error(stored, delivered_now=delivered)
@@ -128,8 +137,11 @@ def _build_new_decision(
 ) -> Decision:
     audit_store: AuditStore = environment.audit_store
     # Rejecting and cancelling must work even if the plan is missing.
-    plan = audit_store.get_plan(approval.ref, approval.plan_id) if request.decision == "approve" else None
+    plan = None
+    if request.decision == "approve":
+        plan = audit_store.get_plan(approval.ref, approval.plan_id)
     decision = build_decision(approval, plan, request, now=datetime.now(UTC))
+
     if run.status != RUNNING:
         raise ApprovalExpired(
             f"The execution of plan {approval.plan_id} has ended ({run.status}); nothing was changed, and "
@@ -168,18 +180,18 @@ def _detect_forgery(
     prefix = f"The stored decision on plan {approval.plan_id} does not match"
     if stored is None:
         return UnverifiedInvocationError(f"{prefix} the decision schema; {advice}")
+
     verifier = environment.verifier
     try:
         source = verifier.require_execution(stored.execution, environment.decide_arn, environment.revert_arn)
     except UnverifiedInvocationError as error:
         return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
-    if (
-        verifier.is_submitted_by(stored, source, run)
-        and stored.run_fields == approval.run_fields
-        and (
-            stored.decision != "approve"
-            or matches_plan(stored, environment.audit_store.get_plan(stored.ref, stored.plan_id))
-        )
-    ):
-        return None
-    return UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
+
+    mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
+    if not verifier.is_submitted_by(stored, source, run) or stored.run_fields != approval.run_fields:
+        return mismatch
+    if stored.decision == "approve":
+        plan = environment.audit_store.get_plan(stored.ref, stored.plan_id)
+        if not matches_plan(stored, plan):
+            return mismatch
+    return None

@@ -22,6 +22,8 @@ from driftwarden.gate.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
 from runtime.gate import FreeText, GateEvent, RunInput
 
+EXECUTED: Final = "executed"
+"""Stands for the `RunStatus` of a run whose executor has finished, which depends on its results."""
 _UNRECEIVED_DECISION: Final = (
     "The stored decision was not received by the run: either delivery failed or it was forged. "
     "Check the object's version history to find who wrote it."
@@ -76,11 +78,12 @@ class PartialRunInput(GateEvent):
     @classmethod
     def _prefer_masked_reason(cls, data: Any) -> Any:
         """Use the reason from the planner, which alone can mask the stack's secrets."""
-        review = data.get("review") if isinstance(data, dict) else None
-        is_planned = isinstance(review, dict) and "reason" in review
-        if not is_planned:
+        if not isinstance(data, dict):
             return data
-        return {**data, "reason": data["review"]["reason"]}
+        review = data.get("review")
+        if isinstance(review, dict) and "reason" in review:
+            return {**data, "reason": review["reason"]}
+        return data
 
 
 def build_outcome(
@@ -90,34 +93,46 @@ def build_outcome(
 
     Args:
         run: The run that ended.
-        status: A `RunStatus`. For `executed`, the stored results determine the final status.
+        status: A `RunStatus`, or `EXECUTED`.
         digest: Digest of the decision that the run received, if any.
         audit_store: Has the run's documents.
         **fields: The outcome's `execution`, `scope` and `ended_at`.
     """
-    decision = verification = None
+    decision = None
+    verification = None
     results: list[ResourceResult] = []
     if run.plan_id is not None and run.number is not None:
         ref = StackRef(run.stack, run.region, run.source)
         decision = audit_store.get_decision(run.plan_id, run.number)
         verification = audit_store.get_verification(ref, run.plan_id, run.number)
-        results = list(audit_store.get_results(decision).values()) if decision else []
+        if decision:
+            results = list(audit_store.get_results(decision).values())
     if verification:
         results, verification = reconcile_results(results, verification)
-    genuine = decision is None or compute_decision_digest(decision) == digest
-    ending = RunStatus.FAILED if status == "executed" else RunStatus(status)
-    if status == "executed" and decision is not None and genuine:
+
+    error = None
+    if decision is not None and compute_decision_digest(decision) != digest:
+        decision = None
+        error = _UNRECEIVED_DECISION
+
+    if status != EXECUTED:
+        ending = RunStatus(status)
+    elif decision is None:
+        ending = RunStatus.FAILED
+    else:
         ending = determine_run_status(decision, results, verification)
-    error = format_execution_error(run.error) if ending in (RunStatus.FAILED, RunStatus.STOPPED) else None
+
+    if error is None and ending in (RunStatus.FAILED, RunStatus.STOPPED):
+        error = format_execution_error(run.error)
     return RunOutcome(
         schema_version=SCHEMA_VERSION,
         **run.model_dump(exclude={"error"}),
         **fields,
         ending=ending,
-        decision=decision if genuine else None,
+        decision=decision,
         results=results,
         verification=verification,
-        error=error if genuine else _UNRECEIVED_DECISION,
+        error=error,
     )
 
 

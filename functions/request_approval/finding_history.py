@@ -15,22 +15,22 @@ from runtime.gate import GateEnvironment
 
 def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:
     """Report a run as expired if it timed out or skipped every resource, and all its findings have ended."""
-    is_skipped = {(r.status, r.is_partial) for r in outcome.results} == {(RevertStatus.CHANGED, False)}
+    skipped = [result.status is RevertStatus.CHANGED and not result.is_partial for result in outcome.results]
+    is_skipped = bool(skipped) and all(skipped)
     if outcome.error or not (is_skipped or outcome.ending is RunStatus.EXPIRED):
         return outcome
+
     store = environment.audit_store
     try:
         ended = store.get_ended_findings(store.get_plan(outcome.ref, outcome.plan_id or "").plan)
     except DriftwardenError:
         logger.exception("Failed to check whether the findings have ended")
         return outcome
-    update = {
-        "ending": RunStatus.EXPIRED,
-        "error": f"All findings of the request had ended by {ended.latest}.",
-    }
+
     if not ended.is_expired:
         return outcome
-    return outcome.model_copy(update=update)
+    error = f"All findings of the request had ended by {ended.latest}."
+    return outcome.model_copy(update={"ending": RunStatus.EXPIRED, "error": error})
 
 
 def record_outcome_events(outcome: RunOutcome, environment: GateEnvironment) -> None:

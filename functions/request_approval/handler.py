@@ -33,6 +33,7 @@ from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.model.plan import PlanContent
 from request_approval.events import (
+    EXECUTED,
     ApprovalRequestEvent,
     PartialRunInput,
     build_approval_request,
@@ -51,7 +52,7 @@ if TYPE_CHECKING:
     from driftwarden.notifications.alert.message import Alert
 
 _STATUS_BY_STATE: Final = {
-    "NotifyOutcome": "executed",
+    "NotifyOutcome": EXECUTED,
     "NotifyRejected": RunStatus.REJECTED.value,
     "NotifyCancelled": RunStatus.CANCELLED.value,
     "NotifyExpired": RunStatus.EXPIRED.value,
@@ -84,6 +85,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
         requested_at=state.entered_at,
         timeout_seconds=environment.approval_seconds,
     )
+
     links = environment.build_approval_links(plan)
     # A scan may have updated the editors since the planner read them.
     review = build_review(plan, links, run.masked_values, run.review.get("editedBy"))
@@ -93,12 +95,14 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
             f"The review in the input of {execution} does not match plan {run.plan_id}. No approval was "
             "requested. Request the revert again; if this recurs, check who changed the planner function."
         )
+
     notification = build_approval_notification(
         approval, plan, links, environment.audit_store.get_editors(plan.plan)
     )
     # An approver may have read either the notification or the console.
     hidden = max(count_hidden_warnings(notification), review["omitted"].get("warnings", 0))
     approval = approval.model_copy(update={"hidden_warnings": hidden})
+
     # Store the token first, so that approvers can decide as soon as they are notified.
     environment.audit_store.put_approval(approval)
     log_request(environment.bucket, plan.plan, approval)
@@ -109,9 +113,11 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
 
 def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     info = environment.verifier.require_execution(execution, environment.run_arn)
-    if (last_state := environment.verifier.find_waiting_state(info)) is None:
+    last_state = environment.verifier.find_waiting_state(info)
+    if last_state is None:
         return {"reminded": False}
     environment.verifier.verify_parent(info)
+
     run = parse_input(RunInput, last_state.input, "a run of a plan")
     # Used only to build the notification. The original request stored the token.
     approval = build_approval_request(
@@ -131,7 +137,9 @@ def _remind(_: dict[str, Any], execution: str, environment: GateEnvironment) -> 
 def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, state = environment.require_run(execution, _LOCK_WAIT_STATE)
     locked = state.input.get("locked")
-    reason = format_execution_error(locked if isinstance(locked, dict) else None) or ""
+    reason = ""
+    if isinstance(locked, dict):
+        reason = format_execution_error(locked) or ""
     _publish_progress(
         environment, build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
     )
@@ -153,14 +161,18 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
             f"{execution} was not stopped ({info.status}). No outcome was published."
         )
     environment.verifier.verify_parent(info)
-    last_state = environment.verifier.get_last_state(execution)
-    state_name = last_state.name if last_state else "its start"
+
+    state_name = "its start"
+    state_input = {}
+    if last_state := environment.verifier.get_last_state(execution):
+        state_name = last_state.name
+        state_input = last_state.input
     error = {"Error": info.status, "Cause": f"at {state_name}; {info.cause or 'no cause given'}"}
     return _record_outcome(
         environment,
         info,
         RunStatus.STOPPED.value,
-        {**(last_state.input if last_state else {}), "error": error},
+        {**state_input, "error": error},
         info.stopped_at or info.started_at,
     )
 
@@ -169,7 +181,6 @@ def _record_outcome(
     environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any], at: datetime
 ) -> dict[str, Any]:
     """Store and publish an execution's outcome."""
-    decision = state_input.get("decision")
     run = PartialRunInput.model_validate(
         {
             **info.input,
@@ -180,16 +191,21 @@ def _record_outcome(
             **_resolve_identities(environment, info, state_input),
         }
     )
-    digest = decision.get("digest") if isinstance(decision, dict) else None
+    digest = _get_received_decision(state_input).get("digest")
     # The time comes from Step Functions, so that a retry logs the same events under the same day.
     fields = {"execution": info.arn, "scope": get_scope(info.input), "ended_at": format_timestamp(at)}
-    outcome = apply_expiry(build_outcome(run, status, digest, environment.audit_store, **fields), environment)
+    outcome = build_outcome(run, status, digest, environment.audit_store, **fields)
+    outcome = apply_expiry(outcome, environment)
+
     # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
-    name = info.name if info.machine == environment.run_arn else build_request_name(info.name)
+    name = info.name
+    if info.machine != environment.run_arn:
+        name = build_request_name(info.name)
     links = environment.build_links(environment.audit_store.put_outcome(outcome, name))
     if info.machine == environment.run_arn:
         record_outcome_events(outcome, environment)
     record_reverted_findings(outcome, environment)
+
     _publish_progress(environment, build_outcome_notification(outcome, links))
     uri = links.document.uri
     return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome, uri)}
@@ -202,10 +218,10 @@ def _resolve_identities(
     identity = state_input.get("identity")
     if isinstance(identity, dict):
         return {"requester": identity.get("requester"), "approver": identity.get("approver")}
-    decision = state_input.get("decision")
+
     executions = {
         "requester": info.input.get("request", info.arn),
-        "approver": decision.get("execution") if isinstance(decision, dict) else None,
+        "approver": _get_received_decision(state_input).get("execution"),
     }
     identities: dict[str, str | None] = {}
     for name, execution in executions.items():
@@ -222,6 +238,14 @@ def _resolve_identities(
         except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
             logger.warning("Failed to identify the %s: %s", name, error)
     return identities
+
+
+def _get_received_decision(state_input: dict[str, Any]) -> dict[str, Any]:
+    """Return what the recorder sent with the task token, or {} if the run received no decision."""
+    decision = state_input.get("decision")
+    if isinstance(decision, dict):
+        return decision
+    return {}
 
 
 def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:

@@ -95,39 +95,44 @@ class RevertEnvironment(FunctionEnvironment):
         if tool := find_managing_tool(stack.ref):
             raise GateError(f"Stack {stack.description} is protected from reverts. {tool.note}.")
         tables = self._find_tables(stack)
-        if any(table.fleet for table in tables) and is_protected(stack.ref, self.deployment):
+        is_in_fleet = any(table.fleet for table in tables)
+        if is_in_fleet and is_protected(stack.ref, self.deployment):
             raise GateError(
                 f"Stack {stack.description} is protected. A fleet never reverts the stacks of Driftwarden."
             )
+
         candidates = [self._create_stack(stack.ref, table) for table in tables if table.allows(stack.source)]
         if not candidates:
-            installation = get_installation(Installation.CONFIG_FILE)
-            fix = (
-                installation.advise(
-                    f'add "{stack.source}" to revert_sources of its fleet',
-                    installation.advise_value("revert", "yes-with-cdkd"),
-                )
-                if any(table.revert for table in tables)
-                else installation.advise(
-                    "set revert = true for it or its fleet",
-                    installation.advise_additions({"regions": [stack.region]}),
-                )
-            )
+            fix = _advise_allowing_reverts(stack, tables)
             raise GateError(
                 f"Stack {stack.description} does not allow reverts here. Correct the request, or {fix}."
             )
-        if any(table.fleet for table in tables) and (exclusion := find_exclusion(self._exclusions, stack)):
+        if is_in_fleet:
+            self._check_exclusions(stack)
+
+        # Fleets with different state buckets can select the same name. Use the first that has the stack.
+        for candidate in candidates[:-1]:
+            if stack.ref in candidate.open_store().list_stacks():
+                return candidate
+        return candidates[-1]
+
+    def _check_exclusions(self, stack: StackId) -> None:
+        if exclusion := find_exclusion(self._exclusions, stack):
             raise GateError(
                 f"Stack {stack.description} is not reverted, because the rule file excludes "
                 f"{exclusion.scope}. See `driftwarden rules show`."
             )
-        # Fleets with different state buckets can select the same name.
-        recorded = (found for found in candidates[:-1] if stack.ref in found.open_store().list_stacks())
-        return next(recorded, candidates[-1])
 
     def _create_stack(self, ref: StackRef, table: _Table) -> RevertibleStack:
-        # The function's state bucket is that of the listed stacks in this account.
-        own_bucket = None if table.role_arn or table.fleet else self.state_bucket
+        own_bucket = None
+        if not table.role_arn and not table.fleet:
+            # The function's state bucket is that of the listed stacks in this account.
+            own_bucket = self.state_bucket
+
+        writer_arn = self.writer_arn
+        if table.role_arn:
+            writer_arn = table.revert_role_arn
+
         snapshots = SnapshotReader(bucket=self.bucket, warn=logger.warning, key_clients=self.clients)
         return RevertibleStack(
             ref=ref,
@@ -135,7 +140,7 @@ class RevertEnvironment(FunctionEnvironment):
             state_prefix=table.state_prefix or self.state_prefix,
             control_bucket=self.control_bucket,
             reader_arn=table.role_arn,
-            writer_arn=table.revert_role_arn if table.role_arn else self.writer_arn,
+            writer_arn=writer_arn,
             undeclared=table.undeclared or self.undeclared,
             grants=table.grants,
             redactor=redactor,
@@ -156,14 +161,19 @@ class RevertEnvironment(FunctionEnvironment):
             UsageError: Several stacks match.
         """
         refs = [StackRef(name, region, kind) for kind in SourceKind if source in (None, kind)]
-        accounts = {account} if account else {stack.account for stack in self._listed}
+        if account:
+            accounts = {account}
+        else:
+            accounts = {stack.account for stack in self._listed}
         candidates = [StackId.from_ref(ref, number) for number in accounts for ref in refs]
-        matches = [stack for stack in candidates if (table := self._find_listed(stack)) and table.revert]
+
+        matches = [stack for stack in candidates if self._is_listed_for_reverts(stack)]
         if not matches and not (account and source):
             matches = [s for s in self._list_scanned() if s.ref in refs and account in ("", s.account)]
         require_unique(matches)
         if matches:
             return matches[0]
+
         # A fleet can revert a stack before its first scan, so use a source that a fleet reverts.
         fleets = [table.fleet for table in self.tables.values() if table.fleet and table.revert]
         allowed = [
@@ -205,6 +215,7 @@ class RevertEnvironment(FunctionEnvironment):
     @cached_property
     def _listed(self) -> dict[StackId, _Table]:
         def parse(key: str) -> StackId:
+            # The function's account is used only if the key has none.
             account, region, name = f"{self.clients.account_id}/{key}".split("/")[-3:]
             return StackId.from_ref(StackRef.from_qualified_name(name, region), account)
 
@@ -217,7 +228,14 @@ class RevertEnvironment(FunctionEnvironment):
         return list(self.bucket.list_stacks(LATEST))
 
     def _find_listed(self, stack: StackId) -> _Table | None:
-        return next((self._listed[member] for member in stack.with_ancestors if member in self._listed), None)
+        for member in stack.with_ancestors:
+            if member in self._listed:
+                return self._listed[member]
+        return None
+
+    def _is_listed_for_reverts(self, stack: StackId) -> bool:
+        table = self._find_listed(stack)
+        return table is not None and table.revert
 
     def _find_tables(self, stack: StackId) -> list[_Table]:
         """Return the table of the stack or its nearest listed ancestor, or its first fleet per bucket."""
@@ -226,13 +244,13 @@ class RevertEnvironment(FunctionEnvironment):
             return []
         if listed := self._find_listed(stack):
             return [listed]
+
         tables: dict[object, _Table | None] = {}
         for table in self.tables.values():
-            state = (
-                table.state_bucket or f"cdkd-state-{stack.account}",
-                table.state_prefix or self.state_prefix,
-            )
-            location = state if stack.source == SourceKind.CDKD else None
+            location = None  # A CloudFormation stack is the same for every fleet.
+            if stack.source == SourceKind.CDKD:
+                bucket = table.state_bucket or f"cdkd-state-{stack.account}"
+                location = (bucket, table.state_prefix or self.state_prefix)
             if table.fleet and table.fleet.selects(stack.ref) and not tables.get(location):
                 tables[location] = self._apply_to_account(table, table.fleet, stack.account)
         return [table for table in tables.values() if table]
@@ -247,9 +265,24 @@ class RevertEnvironment(FunctionEnvironment):
             reader = self.fleet_reader_arn
             writer = self.fleet_writer_arn
         elif not reader:
-            parents = list_parents(self.clients, account, logger.warning) if fleet.organization_id else set()
+            if not fleet.organization_id:
+                return None
+            parents = list_parents(self.clients, account, logger.warning)
+            # A fleet without `units` covers each account of the organization.
             if not parents.intersection(fleet.units or parents):
                 return None
             reader = f"{roles}/{READER_ROLE_NAME}"
             revert = revert and not parents.isdisjoint(fleet.revert_units)
         return table.model_copy(update={"role_arn": reader, "revert_role_arn": writer, "revert": revert})
+
+
+def _advise_allowing_reverts(stack: StackId, tables: list[_Table]) -> str:
+    installation = get_installation(Installation.CONFIG_FILE)
+    if any(table.revert for table in tables):
+        return installation.advise(
+            f'add "{stack.source}" to revert_sources of its fleet',
+            installation.advise_value("revert", "yes-with-cdkd"),
+        )
+    return installation.advise(
+        "set revert = true for it or its fleet", installation.advise_additions({"regions": [stack.region]})
+    )

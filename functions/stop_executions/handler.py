@@ -28,12 +28,16 @@ def handler(event: dict[str, Any], _context: object) -> None:
             )
     elif len(event["StackId"].split("/")[1]) > int(properties["MaxStackNameLength"]):
         error = f"Choose a stack name of at most {properties['MaxStackNameLength']} characters."
+
     response = {
         **{key: event[key] for key in ("StackId", "RequestId", "LogicalResourceId")},
         # A new physical id would make CloudFormation delete the old one after an update.
         "PhysicalResourceId": event["LogicalResourceId"],
-        **({"Status": "FAILED", "Reason": error} if error else {"Status": "SUCCESS"}),
+        "Status": "SUCCESS",
     }
+    if error:
+        response.update(Status="FAILED", Reason=error)
+
     # The URL is signed for an empty content type, and urllib would add one.
     request = Request(event["ResponseURL"], json.dumps(response).encode(), {"Content-Type": ""}, method="PUT")  # noqa: S310
     urlopen(request, timeout=30).close()  # noqa: S310 - CloudFormation supplies the URL

@@ -1,4 +1,4 @@
-"""The approval gate: documents, rules, audit store and notifications.
+"""The approval gate: one person requests a revert, and it is applied only after an approval.
 
 Step Functions is the source of truth for a request. Each Lambda function verifies its calling execution (see
 `execution_verifier`), so an event, S3 object or task token alone cannot advance a request.
@@ -25,4 +25,12 @@ people.
 
 The bucket policy allows one role to write each document type: the planner writes plans and verifications, the
 requester function approvals and outcomes, the recorder decisions, and the executor results.
+
+Where to look:
+    documents, keys, audit_store: What is stored about a request.
+    rules, execution_verifier, identity: The checks of a decision, and of who submitted it.
+    scope, executor: What a request selects, and how that is applied with `driftwarden.remediation`.
+    iam/: The check of a plan against the revert role, and the session policy of each write.
+    messages/: What approvers read.
+    client, record_text: The `driftwarden revert` commands use these.
 """

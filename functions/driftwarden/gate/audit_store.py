@@ -94,14 +94,18 @@ class AuditStore:
         Raises:
             UnknownPlan: Several plan ids have the prefix.
         """
+        if re.match(PLAN_ID_PATTERN, prefix):
+            return prefix
+
         listing = keys.build_approval_prefix(prefix).removesuffix("/")
-        found = () if re.match(PLAN_ID_PATTERN, prefix) else self._list_keys(listing)
-        plan_id, *others = {key.split("/")[1] for key in found} or {prefix}
-        if others:
+        plan_ids = {key.split("/")[1] for key in self._list_keys(listing)}
+        if not plan_ids:
+            return prefix
+        if len(plan_ids) > 1:
             raise UnknownPlan(
                 f"Several plan ids start with {prefix}. Use the complete id from the full plan."
             )
-        return plan_id
+        return plan_ids.pop()
 
     def get_editors(self, plan: PlanContent) -> dict[str, str]:
         """Return who made each open edit and when, by finding id. Scanners write this, so only display it."""
@@ -110,12 +114,15 @@ class AuditStore:
         except PublishError:
             # This must not hold up a request.
             return {}
-        return {
-            plan.get_finding_id(f.logical_id, f.path): f.who.description
-            if f.who
-            else f"someone unknown, before {f.since}"
-            for f in history.open_findings
-        }
+
+        editors = {}
+        for finding in history.open_findings:
+            finding_id = plan.get_finding_id(finding.logical_id, finding.path)
+            if finding.who:
+                editors[finding_id] = finding.who.description
+            else:
+                editors[finding_id] = f"someone unknown, before {finding.since}"
+        return editors
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
         """Return the findings that ended since the plan was made. Without a history, none is known."""
@@ -232,7 +239,11 @@ class AuditStore:
         matches = sorted(plan_id for plan_id in keys_by_id if prefix and plan_id.startswith(prefix))
         if len(matches) > 1:
             raise UnknownPlan(f"{len(matches)} plan ids start with {prefix}. Use a longer prefix.")
-        if not matches or (stored := self._get(keys_by_id[matches[0]], PlanDocument)) is None:
+
+        stored = None
+        if matches:
+            stored = self._get(keys_by_id[matches[0]], PlanDocument)
+        if stored is None:
             raise UnknownPlan(f"There is no plan {prefix} in s3://{self._bucket.name}/plans/.")
         return validate_plan(stored, matches[0], stored.plan.ref)
 
@@ -247,8 +258,9 @@ class AuditStore:
         stored = self._bucket.get(key)
         if stored is None:
             return None
+        body, _etag = stored
         try:
-            return model.parse(stored[0])
+            return model.parse(body)
         except InvalidObjectError as error:
             problem = error if error.is_newer else "is not a valid document"
             raise PlanMismatch(

@@ -40,6 +40,7 @@ _OUTPUTS: Final = {
 }
 _TIMEOUT_SECONDS: Final = 900.0
 _MAX_RECENT_REQUESTS: Final = 50
+_CONCURRENCY: Final = 8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -160,16 +161,14 @@ class ApprovalClient:
         paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
         machine = self.gate_resources.run
         with wrap_aws_errors(GateError, f"The executions of {machine} could not be listed"):
-            listings = (
-                paginator.paginate(stateMachineArn=machine, statusFilter="RUNNING"),
-                paginator.paginate(
-                    stateMachineArn=machine, PaginationConfig={"MaxItems": _MAX_RECENT_REQUESTS}
-                ),
+            running = paginator.paginate(stateMachineArn=machine, statusFilter="RUNNING")
+            recent = paginator.paginate(
+                stateMachineArn=machine, PaginationConfig={"MaxItems": _MAX_RECENT_REQUESTS}
             )
-            arns = {run["executionArn"] for pages in listings for page in pages for run in page["executions"]}
-        requests = filter(
-            None, map_concurrently(lambda arn: self._summarize(self._describe_run(arn)), arns, 8)
-        )
+            arns = {run["executionArn"] for page in (*running, *recent) for run in page["executions"]}
+
+        summaries = map_concurrently(lambda arn: self._summarize(self._describe_run(arn)), arns, _CONCURRENCY)
+        requests = [summary for summary in summaries if summary]
         return sorted(requests, key=lambda r: (r.status == "open", r.requested_at, r.number), reverse=True)
 
     def _summarize(self, run: Mapping[str, Any]) -> RequestSummary | None:
@@ -178,32 +177,38 @@ class ApprovalClient:
         try:
             seconds = given.get("review", {}).get("timeoutSeconds")
             started = run["startDate"].astimezone(UTC)
+            expires_at = ""
+            if seconds:
+                expires_at = format_timestamp(started + timedelta(seconds=seconds))
             names = ("planId", "number", "stack", "region", "source", "requestedBy", "reason")
             summary = RequestSummary(
                 **{name: given[name] for name in names},
                 account=given.get("account", ""),
                 scope=get_scope(given),
                 requested_at=format_timestamp(started),
-                expires_at=format_timestamp(started + timedelta(seconds=seconds)) if seconds else "",
+                expires_at=expires_at,
                 status=run["status"].lower(),
             )
         except (AttributeError, KeyError, TypeError, ValueError):
             return None
+        return summary.model_copy(update={"status": self._load_status(summary, run)})
+
+    def _load_status(self, summary: RequestSummary, run: Mapping[str, Any]) -> str:
         store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         ref = StackRef(summary.stack, summary.region, summary.source)
-        if run["status"] == "RUNNING":
-            status = "decided" if store.is_decided(summary.plan_id, summary.number) else "open"
-            # A missing or altered plan must not hide the other requests. `revert show` reports it.
-            with suppress(UnknownPlan, PlanMismatch):
-                if (
-                    status == "open"
-                    and store.get_ended_findings(store.get_plan(ref, summary.plan_id).plan).is_expired
-                ):
-                    status = RunStatus.EXPIRED.value
-        else:
-            outcome = store.get_outcome(ref, run["name"])
-            status = outcome.ending.value if outcome else summary.status
-        return summary.model_copy(update={"status": status})
+        if run["status"] != "RUNNING":
+            if outcome := store.get_outcome(ref, run["name"]):
+                return outcome.ending.value
+            return summary.status
+
+        if store.is_decided(summary.plan_id, summary.number):
+            return "decided"
+        # A missing or altered plan must not hide the other requests. `revert show` reports it.
+        with suppress(UnknownPlan, PlanMismatch):
+            plan = store.get_plan(ref, summary.plan_id).plan
+            if store.get_ended_findings(plan).is_expired:
+                return RunStatus.EXPIRED.value
+        return "open"
 
     def get_plan_record(self, prefix: str) -> PlanRecord:
         """Load a plan with the status, decision and outcome of its latest run.
@@ -216,21 +221,32 @@ class ApprovalClient:
         audit_store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         plan = audit_store.find_plan(prefix)
         plan_id = plan.plan_id
+
         arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
         number = 0
-        run = dict[str, Any]()
+        run: dict[str, Any] = {}
         while next_run := self._describe_run(f"{arn_prefix}:{build_run_name(plan_id, number + 1)}"):
-            number = number + 1
+            number += 1
             run = next_run
+
+        if not number:
+            editors = audit_store.get_editors(plan.plan)
+            return PlanRecord(
+                plan=plan, number=0, execution="", status="", decision=None, outcome=None, editors=editors
+            )
+
+        failure = ""
+        if run.get("error") or run.get("cause"):
+            failure = _get_failure_cause(run)
         name = build_run_name(plan_id, number)
         return PlanRecord(
             plan=plan,
             number=number,
-            execution=f"{arn_prefix}:{name}" if number else "",
+            execution=f"{arn_prefix}:{name}",
             status=run.get("status", ""),
-            failure=_get_failure_cause(run) if run.get("error") or run.get("cause") else "",
-            decision=audit_store.get_decision(plan_id, number) if number else None,
-            outcome=audit_store.get_outcome(plan.plan.ref, name) if number else None,
+            failure=failure,
+            decision=audit_store.get_decision(plan_id, number),
+            outcome=audit_store.get_outcome(plan.plan.ref, name),
             request=self._summarize(run),
             editors=audit_store.get_editors(plan.plan),
         )
@@ -253,12 +269,14 @@ class ApprovalClient:
                 if description["status"] != "RUNNING":
                     break
                 self.sleep(1)
+
         if description["status"] != "SUCCEEDED":
             raise GateError(f"{_get_failure_cause(description)} (execution {arn})")
         output: dict[str, Any] = json.loads(description["output"])
         return output
 
     def _describe_run(self, execution: str) -> dict[str, Any]:
+        """Return the response of DescribeExecution, or {} if there is no such execution."""
         client = self.clients.retrying_client("stepfunctions")
         with wrap_aws_errors(GateError, f"{execution} could not be looked up"):
             try:

@@ -195,6 +195,34 @@ class RunOutcome(_StackDocument):
     """The `findings` or the `removals` field of the request."""
 
     @property
+    def verified_resources(self) -> list[VerifiedResource]:
+        """The status of each approved resource after the revert. Empty without a rescan."""
+        if self.verification is None:
+            return []
+        return self.verification.resources
+
+    @property
+    def still_drifted(self) -> list[RemainingDrift]:
+        """All drift in the stack after the revert. Empty without a rescan."""
+        if self.verification is None:
+            return []
+        return self.verification.still_drifted
+
+    @property
+    def not_compared(self) -> list[str]:
+        """The resources that could not be fully compared after the revert. Empty without a rescan."""
+        if self.verification is None:
+            return []
+        return self.verification.not_compared
+
+    @property
+    def nested_stacks(self) -> list[str]:
+        """The nested stacks that need a request of their own. Empty without a rescan."""
+        if self.verification is None:
+            return []
+        return self.verification.nested_stacks
+
+    @property
     def follow_ups(self) -> list[str]:
         """The distinct follow-up steps of all results."""
         return sorted({step for result in self.results for step in result.follow_ups})

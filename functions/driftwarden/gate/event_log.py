@@ -35,7 +35,8 @@ def log_request(bucket: ReportBucket, plan: PlanContent, request: ApprovalReques
 
 def log_outcome(bucket: ReportBucket, plan: PlanContent, outcome: RunOutcome) -> None:
     """Log a run's approval, if any, and how it ended. Idempotent. Raises `PublishError` if S3 fails."""
-    if (decision := outcome.decision) and decision.decision == "approve":
+    decision = outcome.decision
+    if decision and decision.decision == "approve":
         fields = _describe_decision(outcome) | {"event": EventType.APPROVED}
         _write(bucket, plan, outcome, _APPROVAL, decision.decided_at, lambda _: fields)
     _write(bucket, plan, outcome, _OUTCOME, outcome.ended_at, partial(_describe_ending, outcome))
@@ -65,17 +66,25 @@ def _describe_decision(outcome: RunOutcome) -> dict[str, str]:
 def _describe_ending(outcome: RunOutcome, logical_id: str) -> dict[str, str]:
     if outcome.ending in (RunStatus.REJECTED, RunStatus.CANCELLED, RunStatus.EXPIRED):
         return _describe_decision(outcome) | {"event": outcome.ending}
+
     status = next((result.status for result in outcome.results if result.logical_id == logical_id), None)
-    return {
-        "event": EventType.REVERTED if status and status.is_applied else EventType.FAILED,
-        "actor": _format_actor(outcome.requester, outcome.requested_by),
-        # Error messages can quote property values, so only the outcome document has them.
-        "reason": "" if status is RevertStatus.REVERTED else status or outcome.ending,
-    }
+    event = EventType.FAILED
+    if status and status.is_applied:
+        event = EventType.REVERTED
+
+    # Error messages can quote property values, so only the outcome document has them.
+    reason = ""
+    if status is not RevertStatus.REVERTED:
+        reason = status or outcome.ending
+    return {"event": event, "actor": _format_actor(outcome.requester, outcome.requested_by), "reason": reason}
 
 
 def _format_actor(verified: str | None, reported: str | None) -> str:
-    return verified or (f"{reported} (self-reported)" if reported else "")
+    if verified:
+        return verified
+    if reported:
+        return f"{reported} (self-reported)"
+    return ""
 
 
 def _write(
@@ -89,8 +98,9 @@ def _write(
     """Write an event for each item of the plan, with the fields that `describe` gives its logical id."""
     stack = plan.stack_id
     plan_id = run.plan_id or ""
-    lines = (
-        format_event(
+    lines = []
+    for logical_id, item in plan.list_items():
+        line = format_event(
             stack,
             occurred_at=time,
             finding_id=plan.get_finding_id(logical_id, item.path),
@@ -100,7 +110,8 @@ def _write(
             plan_id=plan_id,
             **describe(logical_id),
         )
-        for logical_id, item in plan.list_items()
-    )
-    name = f"{time[:10]}/{build_run_name(plan_id, run.number or 0)}{step}"
+        lines.append(line)
+
+    day = time[:10]
+    name = f"{day}/{build_run_name(plan_id, run.number or 0)}{step}"
     write_events(bucket, GATE_LOG, stack, {name: "".join(lines)})

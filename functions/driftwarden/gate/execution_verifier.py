@@ -94,6 +94,7 @@ class ExecutionVerifier:
             raise UnverifiedInvocationError(
                 f"{execution[:300]} may not invoke this step. No action was taken."
             )
+
         result = self._poll(lambda: self._describe(execution))
         if result is None or result["stateMachineArn"] not in machines:
             raise UnverifiedInvocationError(
@@ -104,6 +105,7 @@ class ExecutionVerifier:
             raise UnverifiedInvocationError(
                 f"{execution} was redriven. No action was taken. Submit a new request or decision instead."
             )
+
         return ExecutionInfo(
             arn=execution,
             machine=result["stateMachineArn"],
@@ -142,16 +144,18 @@ class ExecutionVerifier:
 
     def find_waiting_state(self, run: ExecutionInfo) -> EnteredState | None:
         """Return the state in which a run waits for a decision, or None if it does not wait."""
-        last = self.get_last_state(run.arn) if run.status == RUNNING else None
+        if run.status != RUNNING:
+            return None
+        last = self.get_last_state(run.arn)
         if last and last.name == APPROVAL_STATE:
             return last
         return None
 
     def is_submitted_by(self, decision: Decision, source: ExecutionInfo, run: ExecutionInfo) -> bool:
         """Return whether the execution `source` submitted a stored decision after `run` had started."""
-        return source.started_at >= run.started_at and matches_execution_input(
-            decision, source.input, by_approver=source.machine == self.decide_arn
-        )
+        if source.started_at < run.started_at:
+            return False
+        return matches_execution_input(decision, source.input, by_approver=source.machine == self.decide_arn)
 
     def verify_parent(self, run: ExecutionInfo) -> None:
         """Check that a `revert` execution started this run with exactly this name and input.
@@ -179,13 +183,15 @@ class ExecutionVerifier:
             ]
         except (BotoCoreError, ClientError) as error:
             raise _build_unavailable_error(execution, error) from error
-        return [
-            EnteredState(
-                name=details["name"], input=_parse_object(details.get("input")), entered_at=event["timestamp"]
-            )
-            for event in events
-            if (details := event.get("stateEnteredEventDetails"))
-        ]
+
+        states = []
+        for event in events:
+            if details := event.get("stateEnteredEventDetails"):
+                state_input = _parse_object(details.get("input"))
+                states.append(
+                    EnteredState(name=details["name"], input=state_input, entered_at=event["timestamp"])
+                )
+        return states
 
     def _describe(self, execution: str) -> dict[str, Any] | None:
         try:
@@ -213,7 +219,9 @@ def _build_expected_input(
     """Return the exact input that `revert` gives a run. Extra keys would reach every later state."""
     return {
         **{name: plan.get(name) for name in ("planId", "number", "source", "requestedBy", "review")},
-        **{name: request_input.get(name) for name in ("stack", "region")},
+        "stack": request_input.get("stack"),
+        "region": request_input.get("region"),
+        # The planner's values take precedence. A request for findings names no stack.
         **{name: plan[name] for name in ("account", "stack", "region") if name in plan},
         "reason": (plan.get("review") or {}).get("reason"),
         "request": request,

@@ -70,6 +70,7 @@ class PlanExecutor:
             or decision.ref != plan.plan.ref
         ):
             raise GateError(f"Plan {plan.plan_id} was not approved. No action was taken.")
+
         previous_results = self.audit_store.get_results(decision)
         approved = [
             job for job in _build_jobs(plan.plan) if not _is_finished(previous_results, job.logical_id)
@@ -80,10 +81,10 @@ class PlanExecutor:
 
     def _execute_jobs(self, approved: list[RevertJob], previous_results: dict[str, ResourceResult]) -> None:
         plan = self.plan
-        record = self._record
         if previous_results:
             self.stack.check_unlocked()
         self.stack.open_store().check_writable(self.stack.ref)
+
         scope = plan.plan.scope or PlanScope()
         scan = limit_scan(self.stack.scan(), scope)
         unlimited = self.stack.create_plan(scan)
@@ -93,31 +94,8 @@ class PlanExecutor:
                 f"Plan {plan.plan_id} is for account {plan.plan.account}, but the credentials are for "
                 f"{current.account}. No action was taken."
             )
-        ended = self.audit_store.get_ended_findings(plan.plan)
-        ready = []
-        for job in approved:
-            remaining, conflict = _revalidate_job(job, current, self.has_requested_values)
-            # After an earlier attempt, the findings may have ended because of its writes.
-            unwritten = job if ended.is_expired and not previous_results else remaining
-            if reason := unwritten and _describe_end(unwritten, ended):
-                record(job, RevertStatus.CHANGED, reason)
-            elif conflict and job.logical_id in previous_results:
-                record(
-                    job,
-                    RevertStatus.FAILED,
-                    "an earlier attempt was interrupted while reverting this resource, which now matches "
-                    "neither the plan nor the expected values; inspect it, then request a new revert",
-                )
-            elif conflict:
-                record(job, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert")
-            elif not (answer := _check_dropped(job, remaining, scan)).is_yes:
-                record(job, RevertStatus.CHANGED, answer.reason)
-            elif remaining is None and current.state != plan.plan.state:
-                record(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
-            elif remaining is None:
-                record(job, RevertStatus.REVERTED, "already has the expected values; no update was sent")
-            else:
-                ready.append(remaining)
+        ready = self._select_ready_jobs(approved, previous_results, current, scan)
+
         reverter = self.stack.create_reverter()
         reverter = replace(
             reverter,
@@ -127,6 +105,54 @@ class PlanExecutor:
         )
         # The reverter plans each resource again, and compares that with the unlimited plan.
         self._revert_in_batches(reverter, unlimited, _sort_jobs(ready, unlimited, scan))
+
+    def _select_ready_jobs(
+        self,
+        approved: list[RevertJob],
+        previous_results: dict[str, ResourceResult],
+        current: PlanContent,
+        scan: StackScanDetails,
+    ) -> list[RevertJob]:
+        """Return the work that still matches the fresh plan `current`. Store a result for each other job."""
+        plan = self.plan
+        ended = self.audit_store.get_ended_findings(plan.plan)
+        ready = []
+        for job in approved:
+            remaining, conflict = _revalidate_job(job, current, self.has_requested_values)
+            # After an earlier attempt, the findings may have ended because of its writes.
+            unwritten = remaining
+            if ended.is_expired and not previous_results:
+                unwritten = job
+
+            if reason := _describe_end(unwritten, ended):
+                self._record(job, RevertStatus.CHANGED, reason)
+                continue
+            if conflict and job.logical_id in previous_results:
+                self._record(
+                    job,
+                    RevertStatus.FAILED,
+                    "an earlier attempt was interrupted while reverting this resource, which now matches "
+                    "neither the plan nor the expected values; inspect it, then request a new revert",
+                )
+                continue
+            if conflict:
+                self._record(
+                    job, RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
+                )
+                continue
+
+            dropped = _check_dropped(job, remaining, scan)
+            if not dropped.is_yes:
+                self._record(job, RevertStatus.CHANGED, dropped.reason)
+            elif remaining is None and current.state != plan.plan.state:
+                self._record(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
+            elif remaining is None:
+                self._record(
+                    job, RevertStatus.REVERTED, "already has the expected values; no update was sent"
+                )
+            else:
+                ready.append(remaining)
+        return ready
 
     def _load_put_backs(self, scan: StackScanDetails) -> PutBackTracker:
         """Return a tracker that knows of the conflicts and of the results of earlier attempts."""
@@ -204,8 +230,10 @@ def _sort_jobs(jobs: list[RevertJob], plan: PlanContent, scan: StackScanDetails)
     return sorted(jobs, key=lambda job: order.index(job.logical_id))
 
 
-def _describe_end(job: RevertJob, ended: EndedFindings) -> str:
+def _describe_end(job: RevertJob | None, ended: EndedFindings) -> str:
     """Return which finding of a job ended after the request, or ""."""
+    if job is None:
+        return ""
     for item in job.items:
         if time := ended.times.get((job.logical_id, item.path)):
             name = item.path or job.logical_id
@@ -216,7 +244,9 @@ def _describe_end(job: RevertJob, ended: EndedFindings) -> str:
 def _check_dropped(job: RevertJob, remaining: RevertJob | None, scan: StackScanDetails) -> Answer:
     """Check the approved items that are not part of the remaining work."""
     result = next((r for r in scan.results if r.record.logical_id == job.logical_id), None)
-    pending = {item.path for item in remaining.items} if remaining else set()
+    pending = set()
+    if remaining:
+        pending = {item.path for item in remaining.items}
     return check_reverted((item for item in job.items if item.path not in pending), result)
 
 
@@ -232,32 +262,46 @@ def _revalidate_job(
     name = job.logical_id
     step = next((entry for entry in current.resources if entry.logical_id == name), None)
     removal = next((entry for entry in current.removals if entry.logical_id == name), None)
+
     refused = [entry for entry in current.refused if entry.logical_id == name]
     unreadable = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
     reasons = (_find_conflict(job.step, step, refused), _find_conflict(job.removal, removal, unreadable))
-    conflict = " and ".join(dict.fromkeys(filter(None, reasons)))
-    approved: list[PlanEntry | None] = [job.step and step, job.removal and removal]
-    if not conflict and not all(has_requested_values(entry) for entry in approved if entry):
-        conflict = "a masked value changed, or the request has no hash of it"
-    remaining = replace(job, step=step and job.step, removal=removal and job.removal)
-    is_done = not remaining.items
-    return (None if conflict or is_done else remaining), conflict
+    if conflicts := [reason for reason in reasons if reason]:
+        return None, " and ".join(dict.fromkeys(conflicts))
+
+    for approved, fresh in ((job.step, step), (job.removal, removal)):
+        if approved and fresh and not has_requested_values(fresh):
+            return None, "a masked value changed, or the request has no hash of it"
+
+    # What the fresh plan no longer lists needs no write.
+    remaining = job
+    if step is None:
+        remaining = replace(remaining, step=None)
+    if removal is None:
+        remaining = replace(remaining, removal=None)
+    if not remaining.items:
+        return None, ""
+    return remaining, ""
 
 
 def _find_conflict(
     before: PlanEntry | None, current: PlanEntry | None, refused: Sequence[RefusedResource]
 ) -> str:
     """Describe the conflict, or return an empty string if the step is unchanged or already done."""
-    if before is None or (current is not None and is_unchanged(before, current)):
+    if before is None:
         return ""
-    if current is None:
-        first = (
-            before.find_refusal(refused) if isinstance(before, PlannedResource) else next(iter(refused), None)
-        )
-        if not first:
+    if current is not None:
+        if is_unchanged(before, current):
             return ""
-        return first.reason
-    return describe_plan_change(before, current)
+        return describe_plan_change(before, current)
+
+    if isinstance(before, PlannedResource):
+        refusal = before.find_refusal(refused)
+    else:
+        refusal = next(iter(refused), None)
+    if not refusal:
+        return ""
+    return refusal.reason
 
 
 def _is_finished(previous_results: dict[str, ResourceResult], name: str) -> bool:

@@ -29,7 +29,7 @@ class EndedFindings:
         planned: set[tuple[str, str]] = {(name, item.path) for name, item in plan.list_items()}
         ends = {(f.logical_id, f.path): history.destroyed_at or f.last_ended_at for f in history.findings}
         times = {key: time for key, time in ends.items() if key in planned and time > plan.last_ended_at}
-        return cls(times, bool(times) and times.keys() == planned)
+        return cls(times, is_expired=bool(times) and times.keys() == planned)
 
     @property
     def latest(self) -> str:

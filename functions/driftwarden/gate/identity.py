@@ -52,8 +52,9 @@ class CallerIdentity:
         """Return whether the two identities are known to be different people."""
         if self.principal_id and self.principal_id == other.principal_id:
             return False
-        comparable = self.directory == other.directory or not (self.directory and other.directory)
-        return comparable and self.person != other.person
+        if self.directory and other.directory and self.directory != other.directory:
+            return False  # One person can have a different name in each directory.
+        return self.person != other.person
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,9 +126,8 @@ class ApproverPolicy:
         decisions = [
             verifier.require_execution(execution, verifier.decide_arn) for execution in decision.executions
         ]
-        requester, *approvers = (
-            self._identify_caller(execution, verifier.clients) for execution in (request, *decisions)
-        )
+        requester = self._identify_caller(request, verifier.clients)
+        approvers = [self._identify_caller(execution, verifier.clients) for execution in decisions]
         self.check(requester, approvers)
         return requester, approvers
 
@@ -152,6 +152,7 @@ class ApproverPolicy:
                     f"{join_advice('Request and approve as IAM Identity Center or IAM users', advice)}. "
                     f"{_advise_working_alone()}"
                 )
+
         for number, approver in enumerate(approvers):
             if not approver.is_distinct_from(requester):
                 raise NotAllowed(
@@ -243,6 +244,7 @@ def parse_identity(
     arn = str(user_identity.get("arn") or user_identity.get("invokedBy") or "")
     if not arn:
         raise IdentityUnknown("The CloudTrail event does not identify the caller.")
+
     context = user_identity.get("sessionContext") or {}
     issuer = context.get("sessionIssuer") or {}
     match user_identity.get("type"):
@@ -256,9 +258,8 @@ def parse_identity(
                 arn, str(issuer.get("arn") or ""), context.get("sourceIdentity"), personal_identities
             )
             # A session's own principalId contains the user name, so it changes with a rename.
-            return replace(
-                session, principal_id=str((user_identity.get("onBehalfOf") or {}).get("userId") or "")
-            )
+            user = user_identity.get("onBehalfOf") or {}
+            return replace(session, principal_id=str(user.get("userId") or ""))
         case _:
             # AWS services and the root user do not identify an individual.
             return CallerIdentity(arn=arn, person="", canonical_arn=arn)
@@ -268,11 +269,14 @@ def _identify_user(
     arn: str, principal: Mapping[str, Any], personal_identities: Sequence[str]
 ) -> CallerIdentity:
     user = str(principal.get("arn") or "")
+    directory = "IAM"
+    if _matches_any(user, personal_identities):
+        directory = ""
     return CallerIdentity(
         arn=arn,
         person=user,
         canonical_arn=user,
-        directory="" if _matches_any(user, personal_identities) else "IAM",
+        directory=directory,
         principal_id=str(principal.get("principalId") or ""),
     )
 
@@ -285,12 +289,13 @@ def _identify_session(
         return CallerIdentity(
             arn=arn, person=f"user {session}", canonical_arn=arn, directory="IAM Identity Center"
         )
+
     any_session = f"{role}/*"
     if not _matches_any(any_session, personal_identities):
         return CallerIdentity(arn=arn, person="", canonical_arn=any_session)
-    return CallerIdentity(
-        arn=arn, person=f"source identity {source}" if source else role, canonical_arn=any_session
-    )
+    if source:
+        return CallerIdentity(arn=arn, person=f"source identity {source}", canonical_arn=any_session)
+    return CallerIdentity(arn=arn, person=role, canonical_arn=any_session)
 
 
 def _matches_any(canonical_arn: str, patterns: Sequence[str]) -> bool:

@@ -27,7 +27,7 @@ _KEY_BYTES: Final = 32
 class MaskedValueDigests(JsonModel):
     """An HMAC for each plan entry that overwrites a masked value, and the encrypted key in base64.
 
-    Approvers see this next to the summary, so it has no room for text.
+    Approvers see this next to the summary, so the patterns allow no text that could mislead them.
     """
 
     key: str = Field(default="", pattern=r"^(([A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2})?$")
@@ -59,20 +59,26 @@ def load_masked_value_check(
     Raises:
         ServiceUnavailableError: kms:Decrypt failed.
     """
-    response = (
-        _call_kms(clients, "decrypt", plan_id, CiphertextBlob=b64decode(stored.key)) if stored.key else {}
-    )
+    key = None
+    if stored.key:
+        response = _call_kms(clients, "decrypt", plan_id, CiphertextBlob=b64decode(stored.key))
+        key = response["Plaintext"]
 
     def is_unchanged(entry: PlanEntry) -> bool:
         text = _describe_values(entry)
-        return not text or (bool(response) and _compute_hmac(response["Plaintext"], text) in stored.digests)
+        if not text:
+            return True
+        return key is not None and _compute_hmac(key, text) in stored.digests
 
     return is_unchanged
 
 
 def _describe_values(entry: PlanEntry) -> str:
-    items = entry.changes if isinstance(entry, PlannedResource) else entry.items
-    digests = [item.masked_digest for item in items]
+    """Return the text whose HMAC stands for an entry's masked values, or "" if it has none."""
+    if isinstance(entry, PlannedResource):
+        digests = [change.masked_digest for change in entry.changes]
+    else:
+        digests = [removal.masked_digest for removal in entry.items]
     if not any(digests):
         return ""
     return " ".join((entry.logical_id, *digests))

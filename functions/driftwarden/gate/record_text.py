@@ -10,7 +10,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.client import PlanRecord, RequestSummary
-from driftwarden.gate.documents import SHORT_ID_LENGTH, RunOutcome
+from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, RunOutcome
 from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.gate.messages.text import format_scope, render_nested_advice, render_plan
 from driftwarden.gate.scope import describe_scope
@@ -20,16 +20,24 @@ from driftwarden.reports.display import format_id
 
 def serialize_plan_record(record: PlanRecord) -> dict[str, Any]:
     """Return the record as a JSON object with `plan` and what is known about its latest run."""
-    run = {"number": record.number, "execution": record.execution, "status": record.status}
-    if record.failure:
-        run |= {"failure": record.failure}
+    run = None
+    if record.number:
+        run = {"number": record.number, "execution": record.execution, "status": record.status}
+        if record.failure:
+            run["failure"] = record.failure
     return {
         "plan": record.plan.to_dict(),
-        "request": record.request.to_dict() if record.request else None,
-        "run": run if record.number else None,
-        "decision": record.decision.to_dict() if record.decision else None,
-        "outcome": record.outcome.to_dict() if record.outcome else None,
+        "request": _serialize_optional(record.request),
+        "run": run,
+        "decision": _serialize_optional(record.decision),
+        "outcome": _serialize_optional(record.outcome),
     }
+
+
+def _serialize_optional(model: RequestSummary | Decision | RunOutcome | None) -> dict[str, Any] | None:
+    if model is None:
+        return None
+    return model.to_dict()
 
 
 def render_plan_record(record: PlanRecord) -> Iterator[str]:
@@ -41,6 +49,7 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
     origin = escape_controls(content.state.key) or "the deployed template"
     yield f"  created {record.plan.planned_at} from {origin} ({content.state.etag})"
     yield f"Scope: {format_scope(describe_scope(content))}"
+
     if request := record.request:
         actor = escape_controls(request.requested_by or "not stated")
         yield f"Requested by: {actor} (self-reported), {request.requested_at}"
@@ -48,6 +57,7 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
         yield f"Deadline: {request.expires_at or 'unknown'}"
         if request.status == "expired" and not record.outcome:
             yield "Expired: all of its findings have ended. An approval changes nothing."
+
     yield from render_plan(
         {**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}, "omitted": {}}
     )
@@ -57,8 +67,13 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
 def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
     """Yield two terminal lines for each request."""
     for request in requests:
-        deadline = f" until {request.expires_at}" if request.status == "open" and request.expires_at else ""
-        scope = f": {format_scope(request.scope)}" if request.scope else ""
+        deadline = ""
+        if request.status == "open" and request.expires_at:
+            deadline = f" until {request.expires_at}"
+        scope = ""
+        if request.scope:
+            scope = f": {format_scope(request.scope)}"
+
         location = f"{request.account} {request.region}".lstrip()
         stack = escape_controls(f"{request.stack} ({location})")
         yield f"{request.plan_id[:SHORT_ID_LENGTH]}  {request.status}{deadline}  {stack}{scope}"
@@ -74,8 +89,12 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
         yield "Approval was not requested for this plan."
         return
     yield f"Run {record.number}: {record.status} ({record.execution})"
-    if failure := (record.outcome and record.outcome.error) or record.failure:
+    failure = record.failure
+    if record.outcome and record.outcome.error:
+        failure = record.outcome.error
+    if failure:
         yield f"  Cause: {escape_controls(failure)}"
+
     if record.decision:
         actor = escape_controls(record.decision.decided_by or "not stated")
         yield f"Decision: {record.decision.decision} at {record.decision.decided_at} by {actor}"
@@ -87,26 +106,32 @@ def _render_run(record: PlanRecord) -> Iterator[str]:
 def _render_outcome(outcome: RunOutcome) -> Iterator[str]:
     yield f"Ended: {outcome.ending.value} at {outcome.ended_at}"
     verification = outcome.verification
-    unverified = {e.logical_id: e.reason for e in verification.resources} if verification else {}
+    unverified = {entry.logical_id: entry.reason for entry in outcome.verified_resources}
     for result in outcome.results:
-        reason = f": {escape_controls(result.reason)}" if result.reason else ""
+        reason = ""
+        if result.reason:
+            reason = f": {escape_controls(result.reason)}"
         yield f"  {escape_controls(result.logical_id)}: {result.status.value}{reason}"
         yield from (f"    still to change: {_format_change(change)}" for change in result.remaining)
         problem = unverified.get(result.logical_id, "the rescan did not finish")
         if result.status is RevertStatus.REVERTED and problem:
             yield f"    not verified: {escape_controls(problem)}"
+
     if outcome.follow_ups:
         yield "Not in effect until you take these steps:"
         yield from (f"  - {escape_controls(step)}" for step in outcome.follow_ups)
-    if verification and verification.still_drifted:
+    if outcome.still_drifted:
         yield "Still drifted:"
-        yield from (f"  {entry.description}{format_id(entry.id)}" for entry in verification.still_drifted)
+        yield from (f"  {entry.description}{format_id(entry.id)}" for entry in outcome.still_drifted)
     if verification and verification.nested_stacks:
         yield render_nested_advice(verification.nested_stacks, verification.stack_id)
 
 
 def _format_change(change: PlannedChange) -> str:
-    live, recorded = (
-        "(nothing)" if side is ABSENT else format_excerpt(side) for side in (change.live, change.recorded)
-    )
-    return f"{escape_controls(change.path)}: {live} -> {recorded}"
+    return f"{escape_controls(change.path)}: {_format_value(change.live)} -> {_format_value(change.recorded)}"
+
+
+def _format_value(value: Any) -> str:
+    if value is ABSENT:
+        return "(nothing)"
+    return format_excerpt(value)

@@ -108,6 +108,7 @@ def build_decision(
             f"The request for plan {approval.plan_id} expired at {approval.expires_at}; nothing was "
             "changed. Request the revert again."
         )
+
     resources: list[str] = []
     removals: list[str] = []
     if request.decision == "approve":
@@ -119,6 +120,7 @@ def build_decision(
                 "full plan, then approve it with the complete plan id that it contains."
             )
         resources, removals = _list_logical_ids(plan.plan)
+
     return Decision(
         **approval.run_fields,
         decision=request.decision,
@@ -141,14 +143,15 @@ def matches_execution_input(
         execution_input: Parsed input of that execution.
         by_approver: True for a `decide` execution; False for `revert`, which may only cancel.
     """
-    prefix = str(execution_input.get("planId" if by_approver else "cancel"))
+    id_field = "planId" if by_approver else "cancel"
+    prefix = str(execution_input.get(id_field))
     if len(prefix) < SHORT_ID_LENGTH or not decision.plan_id.startswith(prefix):
         return False
     if not by_approver:
         return decision.decision == "cancel"
     # The recorder refuses any other field, which could be meant to narrow the approval.
     is_valid = execution_input.keys() <= {"planId", "decision", "reason", "decidedBy"}
-    return is_valid and execution_input.get("decision") == decision.decision != "cancel"
+    return is_valid and execution_input.get("decision") == decision.decision and decision.decision != "cancel"
 
 
 def matches_plan(decision: Decision, plan: PlanDocument) -> bool:
@@ -167,8 +170,12 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
         existing: The stored decision.
         delivered_now: Whether this invocation delivered that decision to the waiting run.
     """
-    actor = f" by {existing.decided_by}" if existing.decided_by else ""
-    delivery_note = " It had not reached the waiting run and has now been delivered." if delivered_now else ""
+    actor = ""
+    if existing.decided_by:
+        actor = f" by {existing.decided_by}"
+    delivery_note = ""
+    if delivered_now:
+        delivery_note = " It had not reached the waiting run and has now been delivered."
     return AlreadyDecided(
         f"Plan {existing.plan_id} was already decided: {existing.decision}{actor} at {existing.decided_at} "
         f"({existing.execution}). That decision stands.{delivery_note} For another one, "
@@ -185,12 +192,13 @@ def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
     """Describe how a plan entry differs from the approved one."""
     if not (isinstance(before, PlannedResource) and isinstance(current, PlannedResource)):
         return "its undeclared values changed"
-    differs = {
-        "its live values changed": before.live_digest != current.live_digest,
-        "its expected values or its physical id changed": before.physical_id != current.physical_id
-        or _get_baseline_values(before) != _get_baseline_values(current),
-    }
-    reasons = [text for text, applies in differs.items() if applies]
+
+    reasons = []
+    if before.live_digest != current.live_digest:
+        reasons.append("its live values changed")
+    is_replaced = before.physical_id != current.physical_id
+    if is_replaced or _get_baseline_values(before) != _get_baseline_values(current):
+        reasons.append("its expected values or its physical id changed")
     return " and ".join(reasons) or "its planned update changed"
 
 
@@ -213,8 +221,10 @@ def verify_resources(
         r.logical_id: r for r in current.refused if r.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)
     }
     still_drifted, still_undeclared = _list_logical_ids(current)
+
     results = []
     for name in decision.logical_ids:
+        answer = reverted.get(name, YES)
         status = VerificationStatus.IN_SYNC
         reason = ""
         if name in still_drifted:
@@ -226,7 +236,7 @@ def verify_resources(
         elif name in unread:
             status = VerificationStatus.UNKNOWN
             reason = unread[name].reason
-        elif not (answer := reverted.get(name, YES)).is_yes:
+        elif not answer.is_yes:
             status = VerificationStatus.DRIFTED if answer.is_no else VerificationStatus.UNKNOWN
             reason = answer.reason
         results.append(VerifiedResource(logical_id=name, proof=status, reason=reason))
@@ -236,7 +246,9 @@ def verify_resources(
 def reconcile_results(
     results: Sequence[ResourceResult], verification: Verification
 ) -> tuple[list[ResourceResult], Verification]:
-    """Settle the unconfirmed results that the rescan can, and drop the others' paths from its drift.
+    """Update the executor's results with what the rescan found.
+
+    The paths of a result that is still unconfirmed are removed from the rescan's drift.
 
     A result becomes unconfirmed if the executor read the restored values and the rescan the earlier ones. SQS
     can return either for a minute (SetQueueAttributes reference).
@@ -252,19 +264,19 @@ def reconcile_results(
             return result.model_copy(update={"status": RevertStatus.UNCONFIRMED, "reason": reason})
         if result.status is not RevertStatus.UNCONFIRMED:
             return result
-        if (name, "") in drifted:
+        if (name, "") in drifted:  # The finding of a deleted resource has no path.
             return result.model_copy(update={"status": RevertStatus.FAILED, "reason": "it was deleted"})
         if name not in in_sync or any((name, change.path) in drifted for change in result.remaining):
             return result
         return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": "", "remaining": []})
 
     settled = list(map(settle, results))
-    pending = {
-        (result.logical_id, path)
-        for result in settled
-        if result.status is RevertStatus.UNCONFIRMED
-        for path in (*(change.path for change in result.remaining), *stale.get(result.logical_id, ()))
-    }
+    pending: set[tuple[str, str]] = set()
+    for result in settled:
+        if result.status is RevertStatus.UNCONFIRMED:
+            pending.update((result.logical_id, change.path) for change in result.remaining)
+            pending.update((result.logical_id, path) for path in stale.get(result.logical_id, ()))
+
     drift = [entry for entry in verification.still_drifted if (entry.logical_id, entry.path) not in pending]
     return settled, verification.model_copy(update={"still_drifted": drift})
 
@@ -298,5 +310,6 @@ def determine_run_status(
 
 def list_in_sync(verification: Verification | None) -> set[str]:
     """Return the logical ids of the resources that the rescan found in sync."""
-    verified = verification.resources if verification else ()
-    return {entry.logical_id for entry in verified if entry.proof is VerificationStatus.IN_SYNC}
+    if verification is None:
+        return set()
+    return {entry.logical_id for entry in verification.resources if entry.proof is VerificationStatus.IN_SYNC}

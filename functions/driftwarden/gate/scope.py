@@ -50,15 +50,19 @@ def describe_scope(plan: PlanContent) -> dict[str, Any]:
     """Return the fields, apart from the stack, of the `revert` input that requests a plan."""
     scope = plan.scope or PlanScope()
     ids = sorted(plan.get_finding_id(name, path) for name, paths in scope.paths.items() for path in paths)
-    construct = {"constructPath": scope.construct_path} if scope.construct_path else {}
     if ids:
         return {"findings": ids}
-    return {"removals": scope.removals, **construct}
+    if scope.construct_path:
+        return {"removals": scope.removals, "constructPath": scope.construct_path}
+    return {"removals": scope.removals}
 
 
 def build_selector(selected: Mapping[str, Iterable[str]]) -> ResourceSelector | None:
     """Convert printed paths by logical id. Return None for none, because an empty selector matches all."""
-    paths = {name: parsed for name, texts in selected.items() if (parsed := tuple(map(parse_path, texts)))}
+    paths = {}
+    for name, texts in selected.items():
+        if parsed := tuple(map(parse_path, texts)):
+            paths[name] = parsed
     if not paths:
         return None
     return ResourceSelector(paths=paths)
@@ -77,8 +81,11 @@ def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
         if not inside:
             raise UsageError(f"The stack has no resource in the construct {scope.construct_path}.")
         return replace(scan, results=tuple(inside))
-    if (only := build_selector(scope.paths)) is None:
+
+    only = build_selector(scope.paths)
+    if only is None:
         return scan
+
     results = []
     for result in scan.results:
         differences = tuple(apply_selection(only, result.record.logical_id, d) for d in result.differences)
@@ -99,47 +106,81 @@ def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
     removals = [entry for entry in plan.removals if entry.logical_id in names or scope.removals]
     refused = [entry for entry in plan.refused if not names or entry.logical_id in names]
 
-    def is_held(item: PlanItem) -> bool:
-        cannot = isinstance(item, PlannedRemoval) and item.cannot
-        return bool(cannot or item.safeguard or (item.concern and not names))
+    rules = _ExclusionRules(plan, has_finding_ids=bool(names))
 
-    unwritten = {(entry.logical_id, item.path_segments) for entry in plan.refused for item in entry.changes}
-    unwritten |= {(name, item.path_segments) for name, item in plan.list_items() if is_held(item)}
+    applied_steps = []
+    for step in steps:
+        refused += [_refuse(plan, step, item) for item in step.changes if rules.is_left_out(step, item)]
+        limited_step = _drop_changes(step, partial(rules.is_left_out, step))
+        if limited_step.changes:
+            applied_steps.append(limited_step)
 
-    def is_kept(entry: PlannedResource | RemovableResource, item: PlanItem) -> bool:
+    applied_removals = []
+    for entry in removals:
+        refused += [_refuse(plan, entry, item) for item in entry.items if rules.is_left_out(entry, item)]
+        if items := tuple(item for item in entry.items if not rules.is_left_out(entry, item)):
+            applied_removals.append(entry.model_copy(update={"items": items}))
+
+    if not (names or scope.removals):
+        # An added denial is listed even if no removal was requested.
+        for entry in plan.removals:
+            refused += [_refuse(plan, entry, item) for item in entry.removable if rules.is_blocked(item)]
+
+    fields = {
+        "scope": scope,
+        "refused": sort_by_severity(refused),
+        "resources": sort_by_severity(applied_steps),
+        "removals": sort_by_severity(applied_removals),
+    }
+    return _rate_plan(plan.model_copy(update=fields))
+
+
+class _ExclusionRules:
+    """Decides which items a request leaves out. The request is for finding ids, or for a whole stack."""
+
+    def __init__(self, plan: PlanContent, *, has_finding_ids: bool) -> None:
+        self._put_backs = plan.put_backs
+        self._has_finding_ids = has_finding_ids
+        refused = {(entry.logical_id, item.path_segments) for entry in plan.refused for item in entry.changes}
+        blocked = {(name, item.path_segments) for name, item in plan.list_items() if self.is_blocked(item)}
+        self._unwritten = refused | blocked
+
+    def is_blocked(self, item: PlanItem) -> bool:
+        """Return whether an item is left out, whatever happens to the other items."""
+        if isinstance(item, PlannedRemoval) and item.cannot:
+            return True
+        if item.safeguard:
+            return True
+        return bool(item.concern) and not self._has_finding_ids
+
+    def is_left_out(self, entry: PlannedResource | RemovableResource, item: PlanItem) -> bool:
+        """Return whether an item is blocked, or must wait for a put-back that is not written."""
+        if self.is_blocked(item):
+            return True
+        put_backs = self._put_backs.get((entry.logical_id, item.path_segments), ())
+        if self._unwritten.isdisjoint(put_backs):
+            return False
+        if self._has_finding_ids:
+            return True
+
         # Only a critical rating tells an intruder's policy from the replacement that a role now needs.
-        is_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
-        is_needed = bool(names) or (is_policy and item.severity is not SeverityLevel.CRITICAL)
-        put_backs = plan.put_backs.get((entry.logical_id, item.path_segments), ())
-        return is_held(item) or (is_needed and not unwritten.isdisjoint(put_backs))
+        removes_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
+        return removes_policy and item.severity is not SeverityLevel.CRITICAL
 
-    refused += (_refuse(plan, step, item) for step in steps for item in step.changes if is_kept(step, item))
-    refused += (_refuse(plan, entry, i) for entry in removals for i in entry.items if is_kept(entry, i))
-    if not (names or scope.removals):  # An added denial is listed even if no removal was requested.
-        refused += (_refuse(plan, entry, i) for entry in plan.removals for i in entry.removable if is_held(i))
-    steps = [_drop_changes(step, partial(is_kept, step)) for step in steps]
-    limited = plan.model_copy(
-        update={
-            "scope": scope,
-            "refused": sort_by_severity(refused),
-            "resources": sort_by_severity(step for step in steps if step.changes),
-            "removals": sort_by_severity(
-                entry.model_copy(update={"items": items})
-                for entry in removals
-                if (items := tuple(item for item in entry.items if not is_kept(entry, item)))
-            ),
-        }
-    )
-    applied = {(name, item.path): item for name, item in limited.list_items()}
+
+def _rate_plan(plan: PlanContent) -> PlanContent:
+    """Drop the risks of the items that were left out, and set the severity to the highest that remains."""
+    applied = {(name, item.path): item for name, item in plan.list_items()}
     risks = tuple(risk for risk in plan.risks if (risk.logical_id, risk.path) in applied)
-    levels = [*(risk.severity for risk in risks), *filter(None, (item.severity for item in applied.values()))]
+    levels = [risk.severity for risk in risks]
+    levels += filter(None, (item.severity for item in applied.values()))
     severity = min(levels, key=lambda level: level.rank, default=None)
-    return limited.model_copy(update={"risks": risks, "severity": severity})
+    return plan.model_copy(update={"risks": risks, "severity": severity})
 
 
-def _drop_changes(step: PlannedResource, is_kept: Callable[[PlanItem], bool]) -> PlannedResource:
+def _drop_changes(step: PlannedResource, is_left_out: Callable[[PlanItem], bool]) -> PlannedResource:
     """Drop the changes whose live value is kept, with the properties and warnings that only they need."""
-    changes = tuple(item for item in step.changes if not is_kept(item))
+    changes = tuple(item for item in step.changes if not is_left_out(item))
     written = {_get_property(item.path) for item in changes}
     written |= {_get_property(dependent.path) for item in changes for dependent in item.dependents}
     unwritten = {_get_property(item.path) for item in step.changes} - written
@@ -158,16 +199,22 @@ def _get_property(text: str) -> str:
 
 
 def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item: PlanItem) -> RefusedResource:
-    cannot = item.cannot if isinstance(item, PlannedRemoval) else ""
-    finding = plan.get_finding_id(entry.logical_id, item.path)
-    why = item.safeguard or item.concern or "it may replace a declared value that is not put back"
+    if isinstance(item, PlannedRemoval) and item.cannot:
+        kind = RefusalKind.REFUSED
+        reason = item.cannot
+    else:
+        kind = RefusalKind.LEFT_ALONE
+        finding = plan.get_finding_id(entry.logical_id, item.path)
+        why = item.safeguard or item.concern or "it may replace a declared value that is not put back"
+        reason = f"left out because {why}; to revert it, request the finding {finding}"
+
     sides = item.model_dump(include={"path", "from_", "to", "severity"}, by_alias=True, exclude_unset=True)
     return RefusedResource(
         logical_id=entry.logical_id,
         type=entry.type,
         physical_id=entry.physical_id,
-        kind=RefusalKind.REFUSED if cannot else RefusalKind.LEFT_ALONE,
-        reason=cannot or f"left out because {why}; to revert it, request the finding {finding}",
+        kind=kind,
+        reason=reason,
         changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
         left_alone=(),
     )

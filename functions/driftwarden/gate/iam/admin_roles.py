@@ -37,7 +37,10 @@ def find_admin_role(update: UpdateContext, passed_roles: set[str]) -> str:
     if update.record.resource_type.startswith("AWS::IAM::"):
         for values in (update.live, update.desired, *(request.params for request in update.requests)):
             roles.update(iter_strings([values.get("RoleName"), values.get("Roles")]))
+
     # IAM finds a role whatever the case of its name.
     patterns = [name.format(account="[0-9]" * 12).lower() for name in ADMIN_ROLE_NAMES]
-    names = sorted(role.rpartition("/")[2] for role in roles)
-    return next((name for name in names if any(fnmatchcase(name.lower(), p) for p in patterns)), "")
+    for name in sorted(role.rpartition("/")[2] for role in roles):
+        if any(fnmatchcase(name.lower(), pattern) for pattern in patterns):
+            return name
+    return ""

@@ -37,15 +37,9 @@ _SERVICES_WITHOUT_ROLES: Final = frozenset(
 
 def list_service_principals(resource_types: Iterable[str]) -> tuple[str, ...]:
     """Return the sorted service principals that these resource types can pass a role to."""
-    services = {
-        name.split("::")[1] for name in resource_types if name.startswith("AWS::")
-    } - _SERVICES_WITHOUT_ROLES
-    return tuple(
-        sorted(
-            {
-                f"{principal}.amazonaws.com"
-                for service in services
-                for principal in _PRINCIPALS.get(service, (service.lower(),))
-            }
-        )
-    )
+    services = {name.split("::")[1] for name in resource_types if name.startswith("AWS::")}
+    principals = set()
+    for service in services - _SERVICES_WITHOUT_ROLES:
+        for prefix in _PRINCIPALS.get(service, (service.lower(),)):
+            principals.add(f"{prefix}.amazonaws.com")
+    return tuple(sorted(principals))

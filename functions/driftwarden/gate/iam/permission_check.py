@@ -70,21 +70,22 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
     If there is no such reason, return "" and add a warning to `update` for each denial that is possible.
     """
 
-    def describe(access: Access) -> str:
+    def advise_settings(access: Access) -> str:
         settings = _diff_settings(grants, access, redact, update.record.resource_type)
         missing = {name: sorted(values) for name, values in settings if values}
-        # Only a deployment has a revert role.
         if not missing:
             return ""
+        # Only a deployment has a revert role.
         return get_installation(Installation.CONFIG_FILE).advise_additions(missing)
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):
         return f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
-    if fix := describe(required):
+    if fix := advise_settings(required):
         return f"the revert role is not allowed to make this change; {fix}"
+
     for name, access in list_possible_access(update).items():
-        if fix := describe(access):
+        if fix := advise_settings(access):
             update.warnings.append(
                 f"{name}: the revert role may not be allowed to set it; if it is denied, {fix}"
             )
@@ -103,12 +104,17 @@ def _diff_settings(
     grants: RevertGrants, access: Access, redact: Callable[[str], str], resource_type: str
 ) -> Iterator[tuple[str, set[str]]]:
     """Yield each deployment setting with the values to add to it."""
-    missing = grants.find_missing(access.actions | {PASS_ROLE} if access.roles else access.actions)
+    actions = set(access.actions)
+    if access.roles:
+        actions.add(PASS_ROLE)
+    missing = grants.find_missing(actions)
     yield "extra_write_actions", missing
+
     if grants.pass_roles or PASS_ROLE in missing:
         # A role's name is unique in its account, whatever its path.
         allowed = {role.rpartition("/")[2] for role in grants.pass_roles}
         yield "pass_roles", {redact(role) for role in access.roles if role.rpartition("/")[2] not in allowed}
+
     principals = {*list_service_principals([resource_type])}
     if access.roles and principals.isdisjoint(grants.service_principals):
         yield "pass_roles_to", principals

@@ -1,4 +1,10 @@
-"""Derive the ARNs that IAM authorizes an update against, from a resource's state and `iam_arns.json`."""
+"""Derive the ARNs that IAM authorizes an update against, from a resource's state and `iam_arns.json`.
+
+That file lists the ARN formats of each action, such as `arn:{p}:lambda:{r}:{a}:function:{}`. The placeholders
+are the partition, the region, the account and a name. The kind of that ARN is `function`.
+
+An action can have formats of several kinds. A resource's own formats are those that can name it.
+"""
 
 from __future__ import annotations
 
@@ -75,23 +81,30 @@ def _find_target_arns(action: str, record: ResourceState, scope: ArnScope) -> se
     names, resource = _TARGET_PROPERTIES.get(service, ((), ""))
     if _load_formats().get(action) != (f"arn:{{p}}:{service}:{{r}}:{{a}}:{resource}{{}}",):
         return set()
+
     prefix = f"arn:{scope.partition}:{service}:{scope.region}:{scope.account}:{resource}"
-    return {
-        _escape_name(value if value.startswith("arn:") else prefix + value.rpartition("/")[2])
-        for value in _list_property_values(record, names)
-    }
+    arns = set()
+    for value in _list_property_values(record, names):
+        if value.startswith("arn:"):
+            arns.add(_escape_name(value))
+        else:
+            name = value.rpartition("/")[2]  # The value can be a queue's URL.
+            arns.add(_escape_name(prefix + name))
+    return arns
 
 
 def _list_property_values(record: ResourceState, names: Sequence[str]) -> list[str]:
     """Return the recorded and live strings in the properties with these lower-case names."""
-    return [
-        item
-        for properties in (record.properties, record.observed or {})
-        for key, value in properties.items()
-        if key.lower() in names
-        for item in (value if isinstance(value, list) else [value])
-        if isinstance(item, str) and item
-    ]
+    values = []
+    for properties in (record.properties, record.observed or {}):
+        for key, value in properties.items():
+            if key.lower() not in names:
+                continue
+            if isinstance(value, list):
+                values.extend(value)
+            else:
+                values.append(value)
+    return [value for value in values if isinstance(value, str) and value]
 
 
 def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
@@ -100,6 +113,8 @@ def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
         for arn_format in _load_formats().get(action, (WILDCARD,))
     ]
     own_formats = _select_own_formats(formats, record)
+
+    # Prefer an ARN that the state has. Otherwise build one from the resource's names.
     resource_arns = {
         arn
         for arn in _get_recorded_arns(record)
@@ -117,6 +132,7 @@ def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
         if pattern or action.startswith("iam:"):
             return set()
         return {WILDCARD}
+
     if "tag" in action.lower():
         return resource_arns
     return resource_arns | _build_related_arns(formats, own_formats)
@@ -148,8 +164,15 @@ def _select_own_formats(formats: Sequence[str], record: ResourceState) -> list[s
     ]
     if len(by_actions) == 1:
         return by_actions
+    if by_name:
+        return by_name
+
     by_property = [arn_format for arn_format in formats if _find_names_in_properties(arn_format, record)]
-    return by_name or by_property or (list(formats) if len(formats) <= _MAX_FALLBACK_FORMATS else [])
+    if by_property:
+        return by_property
+    if len(formats) <= _MAX_FALLBACK_FORMATS:
+        return list(formats)
+    return []
 
 
 def _matches_type_name(arn_format: str, record: ResourceState) -> bool:
@@ -176,6 +199,12 @@ def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator
         # A hosted zone's ARN has its id, which a record set may name only in its physical id.
         if (values and ":route53:" not in arn_format) or ":iam:" in arn_format:
             return
+    yield from _split_physical_id(arn_format, record)
+
+
+def _split_physical_id(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
+    """Yield the parts of the physical id that may fill a format's placeholders."""
+    variables = arn_format.count("{}")
     identifier = record.physical_id
     if identifier.startswith("arn:"):
         return
@@ -184,12 +213,15 @@ def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator
     if ":ssm:" in arn_format:
         identifier = identifier.lstrip("/")
     identifier = identifier.removeprefix(f"{_get_arn_kind(arn_format)}/")
+
     parts = tuple(identifier.split("|"))
     if len(parts) > 1:
         parts = tuple(part for part in parts if any(char.isalpha() for char in part))
     if variables == 1:
         path = str(record.properties.get("Path") or "/").strip("/")
-        prefix = f"{path}/" if ":iam:" in arn_format and path else ""
+        prefix = ""
+        if ":iam:" in arn_format and path:
+            prefix = f"{path}/"
         yield from ((prefix + part,) for part in parts)
     elif parts:
         yield parts[-variables:]
@@ -205,7 +237,9 @@ def _lacks_id(kind: str, record: ResourceState) -> bool:
 def _find_names_in_properties(arn_format: str, record: ResourceState) -> list[str]:
     """Return the names in properties named after the ARN kind, such as `Roles` or `FunctionName`."""
     kind = _normalize_name(_get_arn_kind(arn_format))
-    names = _list_property_values(record, (kind, f"{kind}s", f"{kind}name", f"{kind}id")) if kind else []
+    if not kind:
+        return []
+    names = _list_property_values(record, (kind, f"{kind}s", f"{kind}name", f"{kind}id"))
     if kind == "loggroup":
         return sorted(set(names))  # A slash is part of the name.
     last = (name.rpartition("/")[2].rpartition(":")[2] for name in names)

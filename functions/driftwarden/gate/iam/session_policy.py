@@ -82,14 +82,16 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
         indirect |= {*CLOUD_CONTROL_WRITES, *list_handler_update_actions(name)}
     else:
         indirect |= list_cross_service_reads(name)
+
     grants: Grants = dict.fromkeys(indirect - {PASS_ROLE}, (WILDCARD,))
     for action in {*list_write_actions([name])} - {*CLOUD_CONTROL_WRITES}:
         grants[action] = tuple(sorted(resolve_arns(action, record, scope)))
+
     if PASS_ROLE in extra:
         # A dependent PassRole is for roles that another resource names, such as an ECS task definition.
-        roles = (
-            () if PASS_ROLE in dependent else find_passed_roles([record.properties, record.observed or {}])
-        )
+        roles = set()
+        if PASS_ROLE not in dependent:
+            roles = find_passed_roles([record.properties, record.observed or {}])
         grants[PASS_ROLE] = tuple(sorted(roles)) or (WILDCARD,)
     return {action: arns for action, arns in grants.items() if arns}
 
@@ -97,12 +99,15 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
 def _iter_shorter_forms(grants: Grants) -> Iterator[Grants]:
     """Yield the grants, then shorter and broader versions. Resource ARNs are replaced by wildcards last."""
     yield grants
+
     for prefix in _list_prefixes(grants):
         grants = {name: arns for name, arns in grants.items() if not name.startswith(prefix)}
         grants[f"{prefix}*"] = (WILDCARD,)
         yield grants
+
     for longest in sorted({*grants.values()}, key=lambda arns: (-len(str(arns)), arns)):
-        grants = {action: (WILDCARD,) if arns == longest else arns for action, arns in grants.items()}
+        widened = {action: (WILDCARD,) for action, arns in grants.items() if arns == longest}
+        grants = {**grants, **widened}
         yield grants
 
 

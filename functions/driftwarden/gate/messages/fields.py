@@ -42,51 +42,56 @@ def build_plan_entries(
     def build_entry(
         entry: PlannedResource | RemovableResource, key: str, items: Sequence[PlanItem]
     ) -> dict[str, Any]:
-        ids = (plan.get_finding_id(entry.logical_id, item.path) for item in items[:max_items])
-        return {
-            **_build_id_fields(entry),
-            "physicalId": shorten(entry.physical_id, MAX_NAME_LENGTH),
-            key: [_build_item(item, name, editors) for item, name in zip(items, ids, strict=False)],
-            **({"changesMore": len(items) - max_items} if len(items) > max_items else {}),
-        }
+        fields: dict[str, Any] = _build_id_fields(entry)
+        fields["physicalId"] = shorten(entry.physical_id, MAX_NAME_LENGTH)
+        fields[key] = []
+        for item in items[:max_items]:
+            finding_id = plan.get_finding_id(entry.logical_id, item.path)
+            fields[key].append(_build_item(item, finding_id, editors))
+        if len(items) > max_items:
+            fields["changesMore"] = len(items) - max_items
+        return fields
 
-    changes = {
-        "resources": [build_entry(s, "changes", s.changes) | _list_unchanged(s, plan) for s in plan.resources]
-    }
-    removals = {"removals": [build_entry(entry, "items", entry.items) for entry in plan.removals]}
-    return {
-        "warnings": [
-            {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
-            for name, text in list_plan_warnings(plan)
-        ],
-        **(removals | changes if plan.removals_first else changes | removals),
-        "refused": [_build_refused_entry(entry, max_items) for entry in plan.refused],
-    }
+    warnings = [
+        {"logicalId": shorten(name, MAX_NAME_LENGTH), "warning": shorten(text, _MAX_DETAIL_LENGTH)}
+        for name, text in list_plan_warnings(plan)
+    ]
+    resources = [
+        build_entry(step, "changes", step.changes) | _list_unchanged(step, plan) for step in plan.resources
+    ]
+    removals = [build_entry(entry, "items", entry.items) for entry in plan.removals]
+    refused = [_build_refused_entry(entry, max_items) for entry in plan.refused]
+
+    # The lists are shown in the order of their keys.
+    if plan.removals_first:
+        return {"warnings": warnings, "removals": removals, "resources": resources, "refused": refused}
+    return {"warnings": warnings, "resources": resources, "removals": removals, "refused": refused}
 
 
 def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> dict[str, Any]:
-    fields = {
-        "id": finding_id,
-        "severity": item.severity and item.severity.value,
-        # A snapshot value's reason may rate the write instead, and is then among the warnings.
-        "drift": "" if item.reason.startswith(SNAPSHOT_LABEL) else shorten(item.reason, MAX_TEXT_LENGTH),
-        "reopensAccess": item.concern if item.reopens_access else "",
-        "editedBy": shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH),
-        "how": shorten(item.how, MAX_NAME_LENGTH) if isinstance(item, PlannedRemoval) else "",
-        "details": shorten("; ".join(item.details), _MAX_DETAIL_LENGTH),
-        "dependents": shorten("; ".join(d.description for d in item.dependents), _MAX_DETAIL_LENGTH),
-    }
+    fields = {"id": finding_id}
+    if item.severity:
+        fields["severity"] = item.severity.value
+    # A snapshot value's reason may rate the write instead, and is then among the warnings.
+    if not item.reason.startswith(SNAPSHOT_LABEL):
+        fields["drift"] = shorten(item.reason, MAX_TEXT_LENGTH)
+    if item.reopens_access:
+        fields["reopensAccess"] = item.concern
+    fields["editedBy"] = shorten(editors.get(finding_id, ""), MAX_TEXT_LENGTH)
+    if isinstance(item, PlannedRemoval):
+        fields["how"] = shorten(item.how, MAX_NAME_LENGTH)
+    fields["details"] = shorten("; ".join(item.details), _MAX_DETAIL_LENGTH)
+    dependents = "; ".join(dependent.description for dependent in item.dependents)
+    fields["dependents"] = shorten(dependents, _MAX_DETAIL_LENGTH)
+
     return _build_change_fields(item) | {name: text for name, text in fields.items() if text}
 
 
 def _list_unchanged(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
-    # The step is planned without the removals, so it lists their values too.
-    has_removals = any(entry.logical_id == step.logical_id for entry in plan.removals)
-    lists = {
-        "preserved": step.preserved,
-        "leftAlone": () if has_removals else step.left_alone,
-        "kept": step.kept,
-    }
+    lists = {"preserved": step.preserved, "leftAlone": step.left_alone, "kept": step.kept}
+    if any(entry.logical_id == step.logical_id for entry in plan.removals):
+        # The step is planned without the removals, so it lists their values too.
+        lists["leftAlone"] = ()
     shortened = {name: [shorten(text, MAX_NAME_LENGTH) for text in texts] for name, texts in lists.items()}
     return {"stays": {name: truncate_list(texts, _MAX_ITEMS) for name, texts in shortened.items()}}
 
@@ -157,11 +162,11 @@ def _build_change_fields(item: PlanItem) -> dict[str, Any]:
     return summarize_change(item.path or "(the resource)", sides, max_elements=_MAX_ITEMS)
 
 
-def truncate_optional(text: str | None) -> str | None:
-    """Truncate text to `MAX_NAME_LENGTH`, passing None through."""
+def truncate_optional(text: str | None, max_length: int = MAX_NAME_LENGTH) -> str | None:
+    """Truncate text, passing None through."""
     if text is None:
         return None
-    return shorten(text, MAX_NAME_LENGTH)
+    return shorten(text, max_length)
 
 
 def count_omitted(limit: int, **totals: int) -> dict[str, int]:

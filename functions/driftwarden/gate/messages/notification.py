@@ -16,6 +16,7 @@ from driftwarden.gate.documents import (
     SCHEMA_VERSION,
     SHORT_ID_LENGTH,
     ApprovalRequest,
+    Decision,
     PlanDocument,
     RunOutcome,
     RunStatus,
@@ -109,11 +110,19 @@ def build_approval_notification(
         An alert that fits in an SNS message. See `count_hidden_warnings`.
     """
     count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
-    summary = f"{count} still to approve" if is_reminder else f"{count} to approve"
+    if is_reminder:
+        kind = "approvalReminder"
+        summary = f"{count} still to approve"
+    else:
+        kind = "approvalRequested"
+        summary = f"{count} to approve"
+
     header = _build_request_header(approval, plan, links)
     if any(item.reopens_access for _, item in plan.plan.list_items()):
-        summary, header["reopensAccess"] = f"REOPENS ACCESS, {summary}", True
-    header["kind"] = "approvalReminder" if is_reminder else "approvalRequested"
+        summary = f"REOPENS ACCESS, {summary}"
+        header["reopensAccess"] = True
+    header["kind"] = kind
+
     lists = build_plan_entries(plan.plan, editors)
     warnings = lists.pop("warnings")
 
@@ -136,11 +145,11 @@ def build_approval_notification(
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
     """Build the notification of a run's outcome, truncated to the SNS size limit."""
-    verification = outcome.verification
-    remaining = verification.still_drifted if verification else []
-    verified = verification.resources if verification else []
+    remaining = outcome.still_drifted
+    verified = outcome.verified_resources
     summary = _SUBJECTS[outcome.ending]
     level = _LEVELS.get(outcome.ending, "warning")
+
     requested = (outcome.scope or {}).get("findings")
     missed = [entry for entry in remaining if requested is None or entry.id in requested]
     if missed:
@@ -151,18 +160,20 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     elif remaining:
         # They have alerts of their own, so they do not make a successful revert urgent.
         summary += f", {format_count(len(remaining), 'other finding')} open"
-    if nested := verification.nested_stacks if verification else []:
+
+    if nested := outcome.nested_stacks:
         summary += f", {len(nested):,} nested stack(s) not reverted"
     if steps := outcome.follow_ups:
         summary += f", {format_count(len(steps), 'step')} to take"
     if level == "info" and (nested or steps):
         level = "warning"
-    return build_largest_fitting(
-        lambda limit: _build_stack_notification(
-            _build_outcome_payload(outcome, links, limit), render_outcome_text, level, summary
-        ),
-        max(len(outcome.results), len(verified), len(remaining), len(nested), len(steps)),
-    )
+
+    def make(limit: int) -> Alert:
+        payload = _build_outcome_payload(outcome, links, limit)
+        return _build_stack_notification(payload, render_outcome_text, level, summary)
+
+    longest = max(len(outcome.results), len(verified), len(remaining), len(nested), len(steps))
+    return build_largest_fitting(make, longest)
 
 
 def build_waiting_notification(
@@ -265,35 +276,35 @@ def _build_request_header(
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
     """Return the link and input that request the rest of the scope, or None if a retry does not apply."""
     has_failed = any(not result.status.is_applied for result in outcome.results)
-    if not links.revert or not (
-        has_failed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
-    ):
+    is_unfinished = has_failed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+    if not links.revert or not is_unfinished:
         return None
+
     scope = outcome.scope or {}
     if "findings" not in scope:
         scope = {**build_stack_fields(outcome.stack_id), "stack": outcome.stack, **scope}
     elif outcome.verification:
         scope = {"findings": [e.id for e in outcome.verification.still_drifted if e.id in scope["findings"]]}
+    if scope.get("findings") == []:
+        return None
+
     execution_input = {**scope, "reason": outcome.reason or "retry"}
     again = {"console": build_state_machine_url(links.revert), "input": execution_input}
     if ids := scope.get("findings"):
         again["command"] = format_cli_command(
             links.deployment, "revert", "request", *ids, "--reason", "retry"
         )
-    if ids == []:
-        return None
     return again
 
 
 def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
-    decision = outcome.decision
-    verification = outcome.verification
+    # Problems come first, because the list may be truncated.
     results = sorted(
         outcome.results, key=lambda entry: (entry.status == "reverted", not entry.reason, entry.logical_id)
     )
-    verified = verification.resources if verification else []
-    remaining = verification.still_drifted if verification else []
-    nested = verification.nested_stacks if verification else []
+    verified = outcome.verified_resources
+    remaining = outcome.still_drifted
+    nested = outcome.nested_stacks
     pending = {result.logical_id for result in results if result.status is RevertStatus.UNCONFIRMED}
     unverified = [entry for entry in verified if entry.proof != "inSync" and entry.logical_id not in pending]
     return {
@@ -308,17 +319,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
         "approver": truncate_optional(outcome.approver),
         "endedAt": outcome.ended_at,
         "execution": outcome.execution,
-        "decision": None
-        if decision is None
-        else {
-            "decision": decision.decision,
-            "decidedBy": truncate_optional(decision.decided_by),
-            "decidedAt": decision.decided_at,
-            "reason": shorten(decision.reason, MAX_TEXT_LENGTH),
-            "execution": decision.execution,
-            "resources": len(decision.resources),
-            "removals": len(decision.removals),
-        },
+        "decision": _build_decision_fields(outcome.decision),
         "results": [build_result_entry(result) for result in results[:limit]],
         "unproved": [
             {
@@ -330,7 +331,7 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
         "stillDrifted": [build_remaining_entry(entry) for entry in remaining[:limit]],
         "nestedStacks": [build_nested_input(name, outcome.stack_id) for name in nested[:limit]],
         "followUps": [shorten(step, 2 * MAX_TEXT_LENGTH) for step in outcome.follow_ups[:limit]],
-        "notCompared": len(verification.not_compared) if verification else 0,
+        "notCompared": len(outcome.not_compared),
         "omitted": count_omitted(
             limit,
             results=len(results),
@@ -339,8 +340,22 @@ def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit:
             nestedStacks=len(nested),
             followUps=len(outcome.follow_ups),
         ),
-        "error": None if outcome.error is None else shorten(outcome.error, 2 * MAX_TEXT_LENGTH),
+        "error": truncate_optional(outcome.error, 2 * MAX_TEXT_LENGTH),
         "outcome": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(outcome.execution),
         "again": _build_retry_instructions(outcome, links),
+    }
+
+
+def _build_decision_fields(decision: Decision | None) -> dict[str, Any] | None:
+    if decision is None:
+        return None
+    return {
+        "decision": decision.decision,
+        "decidedBy": truncate_optional(decision.decided_by),
+        "decidedAt": decision.decided_at,
+        "reason": shorten(decision.reason, MAX_TEXT_LENGTH),
+        "execution": decision.execution,
+        "resources": len(decision.resources),
+        "removals": len(decision.removals),
     }

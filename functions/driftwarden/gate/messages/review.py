@@ -48,16 +48,11 @@ def build_review(
         instructions += " This summary is incomplete: read fullPlan first."
     if "warnings" in omitted:
         instructions += " To approve it, use the complete plan id."
-    ids = [plan.plan.get_finding_id(name, item.path) for name, item in plan.plan.list_items()][:_MAX_EDITORS]
-    known = {
-        name: escape_controls(str(editors[name]))[:MAX_NAME_LENGTH]
-        for name in ids
-        if isinstance(editors, dict) and name in editors
-    }
-    return {
-        "scope": describe_scope(plan.plan),
-        **lists,
-        **({"editedBy": known} if known else {}),
+
+    review: dict[str, Any] = {"scope": describe_scope(plan.plan), **lists}
+    if edited_by := _select_editors(plan, editors):
+        review["editedBy"] = edited_by
+    review |= {
         "omitted": omitted,
         "instructions": instructions,
         "requiredApprovals": links.approvals,
@@ -65,8 +60,22 @@ def build_review(
         "decisions": build_decision_inputs(plan.plan_id),
         "decideConsole": build_state_machine_url(links.decide),
         "fullPlan": links.document.console_url,
-        **({"maskedValues": masked_values.model_dump(mode="json")} if masked_values.key else {}),
     }
+    if masked_values.key:
+        review["maskedValues"] = masked_values.model_dump(mode="json")
+    return review
+
+
+def _select_editors(plan: PlanDocument, editors: Any) -> dict[str, str]:
+    if not isinstance(editors, dict):
+        return {}
+
+    selected = {}
+    for logical_id, item in plan.plan.list_items()[:_MAX_EDITORS]:
+        finding_id = plan.plan.get_finding_id(logical_id, item.path)
+        if finding_id in editors:
+            selected[finding_id] = escape_controls(str(editors[finding_id]))[:MAX_NAME_LENGTH]
+    return selected
 
 
 def get_scope(run_input: Mapping[str, Any]) -> dict[str, Any] | None:

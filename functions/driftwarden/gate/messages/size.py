@@ -15,14 +15,24 @@ _INITIAL_LIST_LIMIT: Final = 16
 
 
 def build_largest_fitting(make: Callable[[int], Alert], max_items: int) -> Alert:
-    """Search for the largest notification that fits in SNS. Return the smallest if none fits."""
+    """Search for the largest notification that fits in SNS. Return the smallest if none fits.
+
+    Args:
+        make: Builds the notification with at most this many entries in each list.
+        max_items: The length of the longest list.
+    """
+    # Double the limit until the message is too large.
     low = 0
     high = min(max_items, _INITIAL_LIST_LIMIT)
-    while fits_in_message(candidate := make(high)):
+    candidate = make(high)
+    while fits_in_message(candidate):
         if high == max_items:
             return candidate
         low = high
         high = min(max_items, 2 * high)
+        candidate = make(high)
+
+    # Then search between the last two limits for the first one that is too large.
     too_many = bisect_left(range(high), True, low + 1, key=lambda limit: not fits_in_message(make(limit)))
     return make(too_many - 1)
 

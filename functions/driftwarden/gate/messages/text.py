@@ -52,28 +52,40 @@ def render_approval_text(payload: dict[str, Any]) -> str:
 
     lines = render(compact=False)
     is_single = len(payload["scope"].get("findings", ())) == 1
-    return "\n".join(render(compact=True) if is_single and len(lines) > _MAX_LINES_FOR_ONE_FINDING else lines)
+    if is_single and len(lines) > _MAX_LINES_FOR_ONE_FINDING:
+        lines = render(compact=True)
+    return "\n".join(lines)
 
 
 def format_scope(scope: dict[str, Any]) -> str:
     """Format what was requested, such as `2 findings`."""
     if "findings" in scope:
         return format_count(len(scope["findings"]), "finding")
-    construct = f" in {escape_controls(scope['constructPath'])}" if "constructPath" in scope else ""
-    return f"all drift{construct}, {'with' if scope['removals'] else 'without'} removals"
+
+    subject = "all drift"
+    if "constructPath" in scope:
+        subject += f" in {escape_controls(scope['constructPath'])}"
+    if scope["removals"]:
+        return f"{subject}, with removals"
+    return f"{subject}, without removals"
 
 
 def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[str]:
     """Render the result of `build_plan_entries`. `compact` joins the warnings, and each list, in one line."""
     warnings = [f"{entry['logicalId']}: WARNING: {entry['warning']}" for entry in payload["warnings"]]
-    yield from [" | ".join(warnings)] if compact and warnings else warnings
+    if compact and warnings:
+        yield " | ".join(warnings)
+    else:
+        yield from warnings
     if hidden := payload["hidden"].get("warnings"):
         yield f"... and {hidden:,} more warnings. Read the full plan, and approve with its complete plan id."
+
     yield from ("", "WHAT WILL BE WRITTEN (live -> after the revert)")
     for section in (name for name in payload if name in ("resources", "removals")):
         for entry in payload[section]:
             yield from _render_entry(entry, compact=compact)
         yield from _render_omitted(payload, section, "the plan")
+
     for entry in payload["refused"]:
         yield f"NOT REVERTED: {entry['logicalId']} ({entry['type']}), {entry['kind']}: {entry['reason']}"
         yield from (f"    {finding}" for finding in entry["findings"])
@@ -93,8 +105,7 @@ def render_cause(outcome: RunOutcome, uri: str) -> str:
         outcome: The stored outcome of the run.
         uri: S3 URI of that document.
     """
-    verification = outcome.verification
-    verified = verification.resources if verification else []
+    verified = outcome.verified_resources
     problems = [f"{r.logical_id}: {r.status}: {r.reason}" for r in outcome.results if r.status != "reverted"]
     problems += [f"{r.logical_id}: unverified: {r.reason}" for r in verified if r.proof != "inSync"]
     if not verified and outcome.results:
@@ -102,12 +113,13 @@ def render_cause(outcome: RunOutcome, uri: str) -> str:
     if outcome.error:
         problems.append(outcome.error)
     problems += outcome.follow_ups
+
     shown = [shorten(text, 600) for text in truncate_list(problems, _MAX_CAUSES)]
     summary = "; ".join(shown) or "All approved changes were reverted and verified"
-    if verification and (remaining := verification.still_drifted):
+    if remaining := outcome.still_drifted:
         summary += f". {len(remaining):,} still drifted, most severe: {remaining[0].description}"
-    if verification and verification.nested_stacks:
-        summary += f". {render_nested_advice(verification.nested_stacks, outcome.stack_id)}"
+    if outcome.nested_stacks:
+        summary += f". {render_nested_advice(outcome.nested_stacks, outcome.stack_id)}"
     return f"{summary}. Details: {uri}"
 
 
@@ -155,7 +167,10 @@ def _render_request(payload: dict[str, Any]) -> Iterator[str]:
     place = f"{payload['region']}, account {payload['account'] or 'unknown'}"
     title = "REOPENS ACCESS. Revert" if payload.get("reopensAccess") else "Revert"
     yield f"{title} in {payload['stack']} ({payload['source']}), {place}: {format_scope(payload['scope'])}"
-    yield f"Requested by: {f'{actor} (self-reported)' if actor else 'not stated; see CloudTrail'}"
+    if actor:
+        yield f"Requested by: {actor} (self-reported)"
+    else:
+        yield "Requested by: not stated; see CloudTrail"
     yield f"Reason: {payload['reason'] or '(none given)'}"
     yield f"Needs {format_count(approvals, 'approval')} by {payload['expiresAt']}."
 
@@ -163,24 +178,38 @@ def _render_request(payload: dict[str, Any]) -> Iterator[str]:
 def _render_entry(entry: dict[str, Any], *, compact: bool) -> Iterator[str]:
     yield f"  {entry['logicalId']} ({entry['type']}, {entry['physicalId']})"
     for item in entry.get("changes") or entry["items"]:
-        first, *elements = format_change_summary(item)
-        lines = [first + (f" ({item['how']})" if "how" in item else ""), *elements]
-        yield from [" ".join([lines[0], *map(str.strip, elements)])] if compact else lines
-        rating = f"{item['severity'].upper()} " if "severity" in item else ""
-        yield f"      Ends {rating}finding {item['id']}" + (
-            f". Until then: {item['drift']}" if "drift" in item else ""
-        )
-        if "reopensAccess" in item:
-            yield f"      REOPENS ACCESS: {item['reopensAccess']}"
-        if "editedBy" in item:
-            yield f"      According to the scanner, edited by {item['editedBy']}"
-        if notes := [item[name] for name in ("details", "dependents") if name in item]:
-            yield f"      {'; '.join(notes)}"
+        yield from _render_item(item, compact=compact)
     if "changesMore" in entry:
         yield f"    ... and {entry['changesMore']:,} more; see the plan"
+
     stays = {name: texts for name, texts in entry.get("stays", {}).items() if texts}
     if kept := [f"{_UNCHANGED_LABELS[name]}: {', '.join(texts)}" for name, texts in stays.items()]:
         yield f"    Not changed: {'; '.join(kept)}"
+
+
+def _render_item(item: dict[str, Any], *, compact: bool) -> Iterator[str]:
+    change, *elements = format_change_summary(item)
+    if "how" in item:
+        change += f" ({item['how']})"
+    if compact:
+        yield " ".join([change, *map(str.strip, elements)])
+    else:
+        yield change
+        yield from elements
+
+    finding = f"finding {item['id']}"
+    if "severity" in item:
+        finding = f"{item['severity'].upper()} {finding}"
+    if "drift" in item:
+        finding += f". Until then: {item['drift']}"
+    yield f"      Ends {finding}"
+
+    if "reopensAccess" in item:
+        yield f"      REOPENS ACCESS: {item['reopensAccess']}"
+    if "editedBy" in item:
+        yield f"      According to the scanner, edited by {item['editedBy']}"
+    if notes := [item[name] for name in ("details", "dependents") if name in item]:
+        yield f"      {'; '.join(notes)}"
 
 
 def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
@@ -193,7 +222,9 @@ def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
 
 def _render_status(payload: dict[str, Any]) -> Iterator[str]:
     count = len(payload["stillDrifted"]) + payload["omitted"].get("stillDrifted", 0)
-    remaining = f" Still drifted: {format_count(count, 'finding')}." if count else ""
+    remaining = ""
+    if count:
+        remaining = f" Still drifted: {format_count(count, 'finding')}."
     yield f"Stack {_get_stack(payload).description}: {_STATUS_MESSAGES[payload['kind']]}{remaining}"
     yield ""
     if payload["error"]:
@@ -201,6 +232,7 @@ def _render_status(payload: dict[str, Any]) -> Iterator[str]:
     yield f"Requested by: {payload['requestedBy'] or 'not stated'} ({payload['reason'] or 'no reason given'})"
     if payload["requester"]:
         yield f"          CloudTrail: {payload['requester']}"
+
     decision = payload["decision"]
     if decision:
         actor = decision["decidedBy"] or "an unnamed caller"
@@ -237,12 +269,15 @@ def _render_results(payload: dict[str, Any]) -> Iterator[str]:
     if payload["results"]:
         yield from ("", "WHAT HAPPENED")
     for result in payload["results"]:
-        reason = f": {result['reason']}" if result["reason"] else ""
+        reason = ""
+        if result["reason"]:
+            reason = f": {result['reason']}"
         yield f"  {result['logicalId']} ({result['type']}): {result['status']}{reason}"
         for change in result["remaining"]:
             yield "    still to change:"
             yield from format_change_summary(change)
     yield from _render_omitted(payload, "results", "the outcome")
+
     if payload["unproved"]:
         yield from ("", "NOT VERIFIED BY THE RESCAN")
     for entry in payload["unproved"]:
