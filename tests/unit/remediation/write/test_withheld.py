@@ -40,7 +40,7 @@ for_each_placeholder = pytest.mark.parametrize(
 )
 
 QUEUE = "https://sqs.eu-central-1.amazonaws.com/111122223333/orders"
-PACKAGE_ROOT = Path(update.__file__).parents[1]
+PACKAGE_ROOT = Path(update.__file__).parents[2]
 
 
 def make_update(
