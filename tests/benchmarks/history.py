@@ -8,7 +8,7 @@ import subprocess
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from scripts.emulator.server import ROOT
+from tests.support.paths import ROOT
 
 HISTORY: Final = ROOT / "tests" / "benchmarks" / "history.jsonl"
 """One line for each commit and name: the first that was measured."""

@@ -27,11 +27,11 @@ from driftwarden.fleet.inventory import build_scan_request
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, build_history_key, build_latest_key
 from scan_stack.handler import handler as scan_stack
-from scripts.emulator.server import ROOT
 from tests.benchmarks.fleet_step import CONTEXT, DiskBucket
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue
+from tests.support.paths import ROOT
 
 STACKS: Final = int(os.environ.get("FLEET_STEP_STACKS", "10000"))
 FINDINGS: Final = 12

@@ -15,10 +15,11 @@ import pytest
 from scripts.demo import sandbox
 from scripts.emulator.edits import apply_edits
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
-from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.docs.transcripts import parse_steps
 from tests.support.e2e.tutorial import PAGE, copy_repository, open_terminals
+from tests.support.paths import ROOT
 
 
 class Terminal:

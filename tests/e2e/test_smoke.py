@@ -19,7 +19,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.gate.identity import ApproverPolicy, parse_identity
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import Inbox
-from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.install.package import Package
 from scripts.install.stacks import Stack
 from scripts.smoke import cleanup, run, samples
@@ -28,6 +28,7 @@ from scripts.smoke.report import RESULT
 from scripts.smoke.restrictions import restrict_template
 from tests.support.e2e.install import load_package
 from tests.support.e2e.smoke import list_resources, run_smoke
+from tests.support.paths import ROOT
 from tests.support.recordings.replay import replay_scan
 
 USER = "ann.lee"

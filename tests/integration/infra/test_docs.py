@@ -14,10 +14,10 @@ from infra.approval.definitions import (
     build_revert_definition,
     build_run_definition,
 )
-from scripts.synthesis import ROOT
+from tests.support.paths import ROOT
 
-ARCHITECTURE: Final = (ROOT.parent / "docs/explanation/architecture.md").read_text(encoding="utf-8")
-ATTACKS_PAGE: Final = (ROOT.parent / "docs/reference/attacks.md").read_text(encoding="utf-8")
+ARCHITECTURE: Final = (ROOT / "docs/explanation/architecture.md").read_text(encoding="utf-8")
+ATTACKS_PAGE: Final = (ROOT / "docs/reference/attacks.md").read_text(encoding="utf-8")
 DIAGRAM: Final = ARCHITECTURE.partition("stateDiagram-v2")[2].partition("```")[0]
 ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", ATTACKS_PAGE, re.MULTILINE)
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
@@ -81,6 +81,6 @@ def test_attack_table_is_parsed() -> None:
 
 
 def test_changelog_matches_version() -> None:
-    changes = (ROOT.parent / "CHANGELOG.md").read_text(encoding="utf-8")
+    changes = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     released = re.findall(r"^## \[(\d+\.\d+\.\d+)\] - \d{4}-\d\d-\d\d$", changes, re.MULTILINE)
     assert released[0] == __version__

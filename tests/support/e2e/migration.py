@@ -9,9 +9,10 @@ import sys
 from typing import Final
 
 from scripts.emulator.deployment import Deployment
-from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.docs.guides import read_blocks
+from tests.support.paths import ROOT
 
 PREPARE, DELETE, DEPLOY = read_blocks("docs/guides/configuration-file.md", "Move to a configuration file")
 _INBOX: Final = f"arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"

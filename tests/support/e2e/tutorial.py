@@ -15,8 +15,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
 
-from scripts.emulator.server import ROOT
 from tests.support.docs.transcripts import OutputMatcher, Step
+from tests.support.paths import ROOT
 
 PAGE: Final = ROOT / "docs" / "tutorial.md"
 _COPIED: Final = ("docs", "infra", "scripts")

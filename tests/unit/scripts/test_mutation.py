@@ -12,8 +12,8 @@ import pytest
 from scripts.mutation.__main__ import draw_sample
 from scripts.mutation.areas import AREAS, PACKAGE
 from scripts.mutation.conditions import list_conditions
+from tests.support.paths import ROOT
 
-ROOT = PACKAGE.parents[1]
 MODULE = """from functools import cache
 
 @cache
