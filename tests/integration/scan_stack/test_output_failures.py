@@ -120,9 +120,9 @@ def test_internal_error_of_a_sink_does_not_stop_the_alert(
     "function",
     [
         "compare.severity.classify.StackClassifier.classify",
-        "scan.resource.build_finding",
+        "scan.resource.scanner.build_finding",
         "scan.snapshots.diff.read_capture",
-        "scan.open_findings.checker.OpenFindingChecker.check",
+        "scan.snapshots.open_findings.checker.OpenFindingChecker.check",
     ],
 )
 def test_internal_error_about_one_resource_does_not_hide_another(

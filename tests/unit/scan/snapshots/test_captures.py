@@ -285,8 +285,12 @@ class TestStoredValues:
     def test_unchanged_resource_is_not_compared_twice(self, monkeypatch: pytest.MonkeyPatch) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS), targets(JOBS | FILLED_IN))
         before = rule.snapshot
-        for name in ("capture.find_differences", "capture.ResourceDiffer", "hashing.mask_value"):
-            monkeypatch.setattr(f"driftwarden.scan.snapshots.{name}", None)
+        for name in (
+            "snapshots.capture.find_differences",
+            "snapshots.capture.ResourceDiffer",
+            "resource.hashing.mask_value",
+        ):
+            monkeypatch.setattr(f"driftwarden.scan.{name}", None)
         assert (rule.scan(), rule.snapshot) == ([], before)
 
 
