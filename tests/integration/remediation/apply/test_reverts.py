@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError, ConnectionClosedError
 
 from driftwarden.core.errors import LockHeld, StateUnreadable
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import worker
+from driftwarden.remediation.apply import sending
 from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
 from driftwarden.state import LockOperation
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, REGION, Sandbox
@@ -131,7 +131,7 @@ def test_write_that_sets_another_value_does_not_converge(
 ) -> None:
     (url,) = create_drifted_queues(sandbox, 1)
     monkeypatch.setattr(
-        worker,
+        sending,
         "apply_update",
         lambda _: sqs().set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "5"}),
     )
