@@ -1,4 +1,15 @@
-"""Compare a recorded baseline with live properties. This package makes no AWS calls."""
+"""Compare a resource's expected properties with its live properties. This package makes no AWS calls.
+
+Start at `comparison.py`. The modules use these terms:
+
+- The *baseline* holds the expected properties. It is the resolved template or, for cdkd, the *observed*
+  properties (the *capture*) that cdkd read from AWS after the deploy.
+- `expected` is one value of the baseline, and `actual` is the live value at the same path. `prop` holds the
+  rules for that path.
+- An *undeclared* value is live, but not in the baseline.
+- A *sibling* is another resource of the same stack. A *foreign* resource belongs to another stack.
+- ABSENT stands for a missing value. UNKNOWN stands for a value that could not be resolved.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Decide whether a value is equivalent to a missing one."""
+"""Decide whether a value is equivalent to a missing one.
+
+For example, a template declares `FifoQueue: false`, and SQS returns no such attribute. That is not drift.
+"""
 
 from __future__ import annotations
 
@@ -15,25 +18,31 @@ from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 @trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)
 def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool:
     """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
-    if value is None or (is_empty(value) and not prop.closed) or prop.is_default(value):
+    if value is None:
+        return True
+    if is_empty(value) and not prop.closed:
+        return True
+    if prop.is_default(value):
         return True
     return (value == "" and not prop.free) or values.has_no_user_tags(prop, value)
 
 
-def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
-    """Return whether the recorded value `state` matches a property that AWS did not return."""
-    if is_unset(values, prop, state) or (
-        isinstance(state, SecretText) and prop.never_read_back and _may_be_omitted(prop)
-    ):
+def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+    """Return whether the recorded value `expected` matches a property that AWS did not return."""
+    if is_unset(values, prop, expected):
+        return True
+    if isinstance(expected, SecretText) and prop.never_read_back and _may_be_omitted(prop):
         return True
     if _is_uncovered(values, prop):
         return True
-    if not values.observed and (
-        _may_be_omitted(prop) or _is_false_flag(prop, state) or _is_reset_value(prop, state)
-    ):
-        return True
-    if isinstance(state, Mapping) and not prop.shape.is_map and not prop.free:
-        return _has_only_defaults(values, prop, state)
+    if not values.observed:
+        if _may_be_omitted(prop):
+            return True
+        if _is_false_flag(prop, expected) or _is_reset_value(prop, expected):
+            return True
+
+    if isinstance(expected, Mapping) and not prop.shape.is_map and not prop.free:
+        return _has_only_defaults(values, prop, expected)
     return False
 
 
@@ -49,33 +58,37 @@ def _may_be_omitted(prop: PropertyContext) -> bool:
 
 
 @trace_rule("AWS omits flags that are false.", Verdict.DEFAULT)
-def _is_false_flag(prop: PropertyContext, state: Any) -> bool:
-    if isinstance(state, Mapping | list) or prop.free:
+def _is_false_flag(prop: PropertyContext, expected: Any) -> bool:
+    if isinstance(expected, Mapping | list) or prop.free:
         return False
-    disabled = state is False or (prop.shape.json_types == ("boolean",) and str(state).lower() == "false")
+    disabled = expected is False or (
+        prop.shape.json_types == ("boolean",) and str(expected).lower() == "false"
+    )
     return disabled and prop.get_default(resource={}) not in (True, "true")
 
 
 @trace_rule("AWS omits the declared value, which is the default or clears the setting.", Verdict.DEFAULT)
-def _is_reset_value(prop: PropertyContext, state: Any) -> bool:
+def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
     known = (prop.get_default(), prop.declaration.reset_value)
-    return any(value is not ABSENT and stringify_scalar(value) == stringify_scalar(state) for value in known)
+    return any(
+        value is not ABSENT and stringify_scalar(value) == stringify_scalar(expected) for value in known
+    )
 
 
 @trace_rule(
     "A required field cannot have been removed, so AWS omitted it from the response.", Verdict.NOT_CHECKED
 )
-def is_required_scalar(values: ValueComparator, prop: PropertyContext, state: Any) -> bool:
-    """Return whether the recorded value `state` is a scalar that the schema requires."""
-    is_scalar = not isinstance(state, Mapping | list)
+def is_required_scalar(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+    """Return whether the recorded value `expected` is a scalar that the schema requires."""
+    is_scalar = not isinstance(expected, Mapping | list)
     return is_scalar and not values.observed and not prop.free and prop.shape.required
 
 
 @trace_rule("The object is disabled, or contains only defaults and write-only values.")
-def _has_only_defaults(values: ValueComparator, prop: PropertyContext, state: Mapping[str, Any]) -> bool:
-    if is_disabled(state) and not prop.shape.required:
+def _has_only_defaults(values: ValueComparator, prop: PropertyContext, expected: Mapping[str, Any]) -> bool:
+    if is_disabled(expected) and not prop.shape.required:
         return True
-    for key, value in state.items():
+    for key, value in expected.items():
         child = prop.get_child(key)
         if isinstance(value, SecretText) or value is UNKNOWN:
             return False

@@ -1,11 +1,16 @@
-"""Match live children against the resources that declare them."""
+"""Match live children against the resources that declare them.
+
+A child is attached to a parent resource, as a subscription is to a topic. Its owner is the resource that
+declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subscribe`.
+"""
 
 from __future__ import annotations
 
 import glob
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.canonical.arns import SECRET_SUFFIX
@@ -25,7 +30,11 @@ HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or a
 
 _GLOBALLY_NAMED: Final = ("AWS::IAM::", "AWS::Route53::", "AWS::S3::")
 _MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
+"""A mask with or without a fingerprint: `***` or `*** (#1f3a)`."""
 _REGIONAL_ARN: Final = re.compile(r"arn:[^:]+:[^:]+:(?P<region>[^:]+):")
+"""The start of an ARN that has a region: `arn:aws:sns:eu-west-1:`."""
+_ONLY_CHILD_KEY: Final = ""
+"""The key of a child that has no identifying fields, such as a bucket's policy."""
 
 
 class ChildMatcher:
@@ -43,7 +52,9 @@ class ChildMatcher:
     def __init__(
         self, collection: ChildCollection, parent: ResourceState, resources: SiblingLookup, region: str
     ) -> None:
-        self._collection, self._resources, self._region = collection, resources, region
+        self._collection = collection
+        self._resources = resources
+        self._region = region
         self._names = list_parent_names(parent)
         self._is_global = parent.resource_type.startswith(_GLOBALLY_NAMED)
 
@@ -53,51 +64,64 @@ class ChildMatcher:
         Returns:
             One entry per child, in order: the declaring resource, or None.
         """
-        collection = self._collection
         owners: list[ResourceState | None] = [None] * len(children)
-        for declaration in collection.declared_by:
-            records = self._find_records(declaration)
+        for declaration in self._collection.declared_by:
             if creates := declaration.creates:
-                for record in records:
-                    pairs = zip(owners, children, strict=True)
-                    owners = [owner or (record if creates(record, child) else None) for owner, child in pairs]
-            elif by_key := {
-                key: record
-                for record in records
-                for key in (_list_keys(declaration, record) if collection.identity else [""])
-            }:
-                keys = [collection.identify(child, declaration.child_key) for child in children]
-                owners = [owner or by_key.get(key) for owner, key in zip(owners, keys, strict=True)]
-                if declaration.parent:
-                    _assign_masked_owners(by_key, keys, owners)
-        for call in find_sdk_calls(self._resources, collection.created_by):
+                for record in self._find_records(declaration):
+                    _assign_owner(record, partial(creates, record), children, owners)
+            else:
+                self._assign_owners_by_key(declaration, children, owners)
+
+        for call in find_sdk_calls(self._resources, self._collection.created_by):
             is_in_scope = call.region in ("", self._region) or self._is_global
             if is_in_scope and self._mentions(call.request, self._names):
-                owners = [
-                    owner or (call.record if _creates(call.request, collection, child, self._names) else None)
-                    for owner, child in zip(owners, children, strict=True)
-                ]
+                is_created = partial(_creates, call.request, self._collection, names=self._names)
+                _assign_owner(call.record, is_created, children, owners)
         return owners
+
+    def _assign_owners_by_key(
+        self, declaration: DeclaredBy, children: Sequence[Child], owners: list[ResourceState | None]
+    ) -> None:
+        """Fill the empty entries of `owners` with the resources that declare those children's keys."""
+        by_key: dict[str, ResourceState] = {}
+        for record in self._find_records(declaration):
+            if self._collection.identity:
+                for key in _list_keys(declaration, record):
+                    by_key[key] = record
+            else:
+                by_key[_ONLY_CHILD_KEY] = record
+        if not by_key:
+            return
+
+        keys = [self._collection.identify(child, declaration.child_key) for child in children]
+        for index, key in enumerate(keys):
+            if owners[index] is None:
+                owners[index] = by_key.get(key)
+        if declaration.parent:
+            _assign_masked_owners(by_key, keys, owners)
 
     def find_missing(self, children: Sequence[Child]) -> list[ResourceState]:
         """Return the resources that declare a child that is not listed."""
         owners = list(filter(None, self.find_declarations(children)))
-        return [
-            record
-            for declaration in self._collection.declared_by
-            for record in self._find_records(declaration)
-            if record not in owners
-            and any(_list_keys(declaration, record))
-            and (declaration.parent or self._mentions(record.properties, self._names))
-        ]
+        missing = []
+        for declaration in self._collection.declared_by:
+            for record in self._find_records(declaration):
+                if record in owners or not any(_list_keys(declaration, record)):
+                    continue
+                if declaration.parent or self._mentions(record.properties, self._names):
+                    missing.append(record)
+        return missing
 
     def find_uncertain(self, children: Sequence[Child]) -> list[bool]:
         """Return for each child whether a resource with an unknown target or key may declare it."""
-        collection, uncertain = self._collection, [False] * len(children)
+        collection = self._collection
+        uncertain = [False] * len(children)
         for declaration in collection.declared_by:
             keys = self._list_uncertain_keys(declaration)
+            if not keys:
+                continue
             matches_any = any(not collection.identity or has_unknown(key) for key in keys)
-            for index, child in enumerate(children if keys else ()):
+            for index, child in enumerate(children):
                 names = {collection.identify(child, declaration.child_key)}
                 if declaration.child_key == "Arn":
                     names.add(collection.identify(child))
@@ -112,9 +136,9 @@ class ChildMatcher:
     def _list_uncertain_keys(self, declaration: DeclaredBy) -> set[str]:
         keys: set[str] = set()
         for record in self._resources.find_by_type(declaration.resource_type):
-            is_target_hidden = bool(declaration.parent) and is_hidden(
-                get_path(record.properties, declaration.parent)
-            )
+            is_target_hidden = False
+            if declaration.parent:
+                is_target_hidden = is_hidden(get_path(record.properties, declaration.parent))
             if is_target_hidden or self._targets_parent(declaration, record):
                 declared = list(_list_keys(declaration, record))
                 keys.update(key for key in declared if is_target_hidden or has_unknown(key))
@@ -132,19 +156,36 @@ class ChildMatcher:
     def _targets_parent(self, declaration: DeclaredBy, record: ResourceState) -> bool:
         if not declaration.parent:
             return True
-        names, references = self._names, list(iter_strings(get_path(record.properties, declaration.parent)))
+        names = self._names
+        references = list(iter_strings(get_path(record.properties, declaration.parent)))
         if declaration.ignore_case:
-            references, names = [text.lower() for text in references], names | set(map(str.lower, names))
+            references = [text.lower() for text in references]
+            names = names | set(map(str.lower, names))
         if not references or any("{{resolve:" in reference for reference in references):
             references += re.split(r"[|,]", record.physical_id)
         return self._mentions(references, names)
 
     def _mentions(self, value: Any, names: set[str]) -> bool:
-        return any(
-            parse_resource_name(text) in names
-            for text in iter_strings(value)
-            if not (arn := _REGIONAL_ARN.match(text)) or arn["region"] == self._region
-        )
+        """Return whether a value refers to one of the names. An ARN of another region does not count."""
+        for text in iter_strings(value):
+            arn = _REGIONAL_ARN.match(text)
+            if arn and arn["region"] != self._region:
+                continue
+            if parse_resource_name(text) in names:
+                return True
+        return False
+
+
+def _assign_owner(
+    record: ResourceState,
+    is_created: Callable[[Child], bool],
+    children: Sequence[Child],
+    owners: list[ResourceState | None],
+) -> None:
+    """Make `record` the owner of each child that it creates, unless the child already has an owner."""
+    for index, child in enumerate(children):
+        if owners[index] is None and is_created(child):
+            owners[index] = record
 
 
 def _assign_masked_owners(
@@ -178,16 +219,19 @@ def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
 
 def check_values(declarations: Iterable[DeclaredBy], properties: Properties, child: Child) -> Answer:
     """Return whether a child has the `DeclaredBy.values` of `properties`. Omitted ones match."""
-    differing = [
-        declared
-        for declaration in declarations
-        if declaration.values
-        for declared, live in declaration.values(properties, child)
-        if declared not in (ABSENT, None, "") and str(declared).lower() != str(live).lower()
-    ]
+    differing = []
+    for declaration in declarations:
+        if not declaration.values:
+            continue
+        for declared, live in declaration.values(properties, child):
+            if declared not in (ABSENT, None, "") and str(declared).lower() != str(live).lower():
+                differing.append(declared)
+
     if not differing:
         return YES
-    return HIDDEN_DECLARATION if all(map(is_hidden, differing)) else NO
+    if all(map(is_hidden, differing)):
+        return HIDDEN_DECLARATION
+    return NO
 
 
 def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:
@@ -202,11 +246,12 @@ def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Chi
     identity = collection.identify(child)
     if not identity or values.issuperset(identity.split(":")):
         return True
-    shared = [
-        name
-        for name, value in request.items()
-        if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names
-    ]
+
+    # AWS generated the child's id, so compare the other fields that the request and the child both have.
+    shared = []
+    for name, value in request.items():
+        if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names:
+            shared.append(name)
     return bool(shared) and all(request[name] == child[name] for name in shared)
 
 
@@ -216,9 +261,17 @@ def _is_same_policy(text: str, policy: Child) -> bool:
     if is_policy(declared) and not (is_hidden(text) or "PHYSICAL:RESOURCEID:" in text):
         return matches_definition(_list_statements(declared), _list_statements(policy))
     principals = iter_strings([statement.get("Principal") for statement in policy["Statement"]])
-    return all(
-        f'"{name}"' in text or (name.endswith(":root") and name.split(":")[4] in text) for name in principals
-    )
+    return all(_names_principal(text, principal) for principal in principals)
+
+
+def _names_principal(text: str, principal: str) -> bool:
+    """Return whether a policy's text has the principal, or the account id of a root principal."""
+    if f'"{principal}"' in text:
+        return True
+    if not principal.endswith(":root"):
+        return False
+    account_id = principal.split(":")[4]
+    return account_id in text
 
 
 def _list_statements(policy: Child) -> list[dict[str, Any]]:
@@ -233,11 +286,17 @@ def matches_definition(known: Any, live: Any) -> bool:
     """
     if isinstance(known, Mapping) and isinstance(live, Mapping):
         return known.keys() == live.keys() and all(
-            value == live[key] if key == "functions" else matches_definition(value, live[key])
-            for key, value in known.items()
+            _matches_field(key, value, live[key]) for key, value in known.items()
         )
     if isinstance(known, list) and isinstance(live, list):
         return not any(find_unmatched(known, live, matches_definition))
     if isinstance(known, str) and isinstance(live, str) and known != live:
-        return fnmatchcase(live, "*".join(map(glob.escape, _MASKED.split(known))))
+        visible_parts = map(glob.escape, _MASKED.split(known))
+        return fnmatchcase(live, "*".join(visible_parts))
     return bool(known == live)
+
+
+def _matches_field(name: str, known: Any, live: Any) -> bool:
+    if name == "functions":
+        return bool(known == live)
+    return matches_definition(known, live)

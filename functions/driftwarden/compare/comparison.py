@@ -1,4 +1,9 @@
-"""Entry point for comparing one resource."""
+"""Entry point for comparing one resource.
+
+1. Expect the values that controllers, such as a schedule, have set (`controllers.py`).
+2. Compare each property (`differ.py`), and look for undeclared values (`undeclared.py`).
+3. Drop the differences that other stacks declare (`ownership.py`).
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,9 @@ from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Decision, record_decision, record_decisions
 from driftwarden.compare.ownership import apply_ownership
-from driftwarden.compare.undeclared import find_undeclared
+from driftwarden.compare.stored_forms import get_alternate_value
+from driftwarden.compare.template import mark_unknown_values
+from driftwarden.compare.undeclared import diff_undeclared, find_undeclared
 from driftwarden.compare.values import is_empty
 from driftwarden.core.answer import NO, YES
 from driftwarden.core.difference import Difference
@@ -46,39 +53,51 @@ def compare(
         return result
     differ = ResourceDiffer.from_record(record, baseline, context)
     own = apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
-    own = own if own == result else replace(own, within_stack=result)
+    if own != result:
+        own = replace(own, within_stack=result)
     rules = differ.root.rules
-    return _mark_awaited(differ, live, result, own) if rules.controlled_by or rules.autoscaled_by else own
+    if rules.controlled_by or rules.autoscaled_by:
+        return _mark_awaited(differ, live, result, own)
+    return own
 
 
 class _FinishedDeployments(OtherStacks):
     """The other stacks as they will be once their deployments end. `answer` names one that was consulted."""
 
     def __init__(self, stacks: OtherStacks) -> None:
-        self._stacks, self.answer = stacks, NO
+        self._stacks = stacks
+        self.answer = NO
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         for other in self._stacks.find_by_type(*type_names):
-            if is_awaited := other.is_deployed.awaits_deployment:
+            if other.is_deployed.awaits_deployment:
                 self.answer = other.is_deployed
-            yield replace(other, is_deployed=YES) if is_awaited else other
+                yield replace(other, is_deployed=YES)
+            else:
+                yield other
 
 
 def _mark_awaited(
     differ: ResourceDiffer, live: Mapping[str, Any], result: ComparisonResult, own: ComparisonResult
 ) -> ComparisonResult:
-    """Return `own` with an unknown owner for each change that a controller being deployed would explain."""
+    """Mark the differences that will be explained once another stack's running deploy ends.
+
+    For example, that deploy adds a scaling target whose range includes the live capacity. `result` has the
+    differences within the stack, and `own` those that no other stack declares. Returns a copy of `own`.
+    """
     stacks = _FinishedDeployments(differ.context.other_stacks)
     context = replace(differ.context, other_stacks=stacks)
     record, baseline = apply_controllers(differ.record, differ.baseline, live, context)
     later = _compare_within_stack(record, baseline, live, context)
     explained = {item.path for item in (*result.changes, *result.undeclared)}
     explained -= {item.path for item in (*later.changes, *later.undeclared)}
-    changes, undeclared = (
-        tuple(replace(item, is_foreign=stacks.answer) if item.path in explained else item for item in group)
-        for group in (own.changes, own.undeclared)
-    )
-    return replace(own, changes=changes, undeclared=undeclared)
+
+    def mark(item: Difference) -> Difference:
+        if item.path in explained:
+            return replace(item, is_foreign=stacks.answer)
+        return item
+
+    return replace(own, changes=tuple(map(mark, own.changes)), undeclared=tuple(map(mark, own.undeclared)))
 
 
 def _compare_within_stack(
@@ -89,24 +108,45 @@ def _compare_within_stack(
             record_decision((key,), value)
         return ComparisonResult()
     differ = ResourceDiffer.from_record(record, baseline, context)
-    changes: list[Difference] = []
-    undeclared: list[Difference] = []
-    for key, state in baseline.items():
-        aws = live.get(key, ABSENT)
-        if state == aws:
-            record_decision((key,), aws)
-            continue
-        if aws is ABSENT:
-            aws = differ.get_alternate_value(key, state, live)
-        if record.observed is not None and key not in record.properties and is_empty(state):
-            undeclared.extend(differ.diff_undeclared(differ.root.get_child(key), state, aws))
-        else:
-            for item in differ.diff_property(key, state, aws):
-                is_extra = item.expected is ABSENT and key in differ.root.rules.defined_children
-                (undeclared if is_extra else changes).append(item)
+    changes, undeclared = _diff_baseline(differ, live)
     if record.observed is not None:
-        comparable = {*live, *differ.root.rules.uncaptured} - baseline.keys()
-        for key in (name for name in record.properties if name in comparable):
-            changes.extend(differ.diff_unobserved(key, live.get(key, ABSENT)))
+        changes.extend(_diff_uncaptured(differ, live))
     undeclared.extend(find_undeclared(differ, live))
     return ComparisonResult(changes=tuple(changes), undeclared=tuple(undeclared))
+
+
+def _diff_baseline(
+    differ: ResourceDiffer, live: Mapping[str, Any]
+) -> tuple[list[Difference], list[Difference]]:
+    """Return the changes and the undeclared values in the properties that the baseline has."""
+    changes: list[Difference] = []
+    undeclared: list[Difference] = []
+    for key, expected in differ.baseline.items():
+        actual = live.get(key, ABSENT)
+        if expected == actual:
+            record_decision((key,), actual)
+            continue
+        if actual is ABSENT:
+            actual = get_alternate_value(differ.root, key, expected, live)
+
+        is_only_captured = differ.observed and key not in differ.record.properties
+        if is_only_captured and is_empty(expected):
+            undeclared.extend(diff_undeclared(differ, differ.root.get_child(key), expected, actual))
+            continue
+
+        for item in differ.diff_property(key, expected, actual):
+            if item.expected is ABSENT and key in differ.root.rules.defined_children:
+                undeclared.append(item)
+            else:
+                changes.append(item)
+    return changes, undeclared
+
+
+def _diff_uncaptured(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
+    """Compare the declared properties that an observed baseline lacks with their template values."""
+    comparable = {*live, *differ.root.rules.uncaptured} - differ.baseline.keys()
+    for key in differ.record.properties:
+        if key in comparable:
+            template = mark_unknown_values(differ.record.properties)
+            template_differ = replace(differ.template_differ, baseline=template)
+            yield from template_differ.diff_property(key, template[key], live.get(key, ABSENT))

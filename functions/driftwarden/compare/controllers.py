@@ -1,6 +1,8 @@
 """Update a baseline with the changes that declared controllers made since the deployment.
 
-Comparison and revert both use the updated baseline, so such changes are neither reported nor undone.
+A controller is a part of the stack that is meant to change a value. For example, a scheduled action sets the
+size of an Auto Scaling group. Comparison and revert both use the updated baseline, so such changes are
+neither reported nor undone.
 """
 
 from __future__ import annotations
@@ -35,9 +37,11 @@ def apply_controllers(
         The record and the baseline. A declared property that the baseline lacks is updated in the record.
     """
     root = get_record_context(record)
-    template, baseline = record.properties, apply_sdk_calls(record, baseline, live, context)
+    template = record.properties
+    baseline = apply_sdk_calls(record, baseline, live, context)
     for pattern, controller in root.rules.controlled_by.items():
         uncaptured = pattern[0] in template and pattern[0] not in baseline
+        expected = template if uncaptured else baseline
         value = ControlledValue(
             record=record,
             account_id=context.account_id,
@@ -45,21 +49,31 @@ def apply_controllers(
             other_stacks=ChainedLookup(context.other_stacks),
             live=live,
             declared=record.properties,
-            expected=template if uncaptured else baseline,
+            expected=expected,
             actual=live,
         )
         updated = _apply(controller, root, pattern, value)
-        template, baseline = (updated, baseline) if uncaptured else (template, updated)
-    return (record if template is record.properties else replace(record, properties=template)), baseline
+        if uncaptured:
+            template = updated
+        else:
+            baseline = updated
+
+    if template is not record.properties:
+        record = replace(record, properties=template)
+    return record, baseline
 
 
 def _apply(controller: Controller, prop: PropertyContext, rest: SchemaPath, value: ControlledValue) -> Any:
     """Return `value.expected` with the rule applied at the path `rest`. Elements are paired by index."""
     expected = value.expected
     if not rest:
-        before = value.declared if expected is ABSENT else expected
+        before = expected
+        if before is ABSENT:
+            before = value.declared
         after = controller(replace(value, expected=before))
-        return after if _is_set_by_controller(prop, before, after) else expected
+        if _is_set_by_controller(prop, before, after):
+            return after
+        return expected
     if rest[0] == WILDCARD and isinstance(expected, list):
         return [
             _apply(controller, prop.element, rest[1:], _descend(value, str(index), item))

@@ -1,6 +1,7 @@
 """Account for each declared property: it is compared, cannot be edited, or is a gap.
 
-A value that the read did not return is a gap unless something shows that it was compared.
+A gap is a declared value that someone could edit without a scan noticing, such as a write-only password. A
+value that the read did not return is a gap unless something shows that it was compared.
 """
 
 from __future__ import annotations
@@ -8,14 +9,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
-from itertools import takewhile
+from itertools import chain, takewhile
 from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules import WILDCARD, PropertyContext, get_record_context
+from driftwarden.compare.rules import PropertyContext, get_record_context, to_pattern
 from driftwarden.compare.template import is_declared
 from driftwarden.compare.values import is_disabled, is_empty
 from driftwarden.core.findings import Gap
@@ -62,15 +63,16 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
 
 def is_editable(resource_type: str, path: Path) -> bool:
     """Return False for a value that cannot change or is only an input to the deploy: it is no gap."""
-    pattern = tuple(WILDCARD if isinstance(step, int) else step for step in path)
-    return not is_within(pattern, _list_uneditable(resource_type))
+    return not is_within(to_pattern(path), _list_uneditable(resource_type))
 
 
 @cache
 def _list_uneditable(resource_type: str) -> list[Path]:
-    spec, schema = get_declaration(resource_type), get_schema(resource_type)
-    declared = (*spec.deploy_inputs, *spec.immutable) if spec else ()
-    paths: list[Path] = [tuple(path.split(".")) for path in declared]
+    spec = get_declaration(resource_type)
+    schema = get_schema(resource_type)
+    paths: list[Path] = []
+    if spec:
+        paths += (tuple(path.split(".")) for path in (*spec.deploy_inputs, *spec.immutable))
     if schema:
         editable = (*schema.conditional_create_only, *list_editable_paths(resource_type))
         paths += (path for path in schema.create_only if not overlaps(path, editable))
@@ -86,15 +88,20 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
         live: Properties read from AWS, or {} before the read. AWS returns some write-only values after all.
     """
     spec = get_declaration(record.resource_type)
-    expanded = {name for expansion in (spec.expansions if spec else ()) for name in expansion.inputs}
-    return [
-        path
-        for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live])
+    expanded: set[str] = set()
+    if spec:
+        for expansion in spec.expansions:
+            expanded.update(expansion.inputs)
+
+    unneeded = []
+    for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live]):
+        if not _explain_uncovered(record, prop) or path[0] in expanded:
+            continue
         # A reader may put an input in a request, such as the name of the hosted zone of a record.
-        if _explain_uncovered(record, prop)
-        and path[0] not in expanded
-        and not (isinstance(value, str) and prop.pattern in prop.rules.deploy_inputs)
-    ]
+        if isinstance(value, str) and prop.pattern in prop.rules.deploy_inputs:
+            continue
+        unneeded.append(path)
+    return unneeded
 
 
 def _iter_missing(
@@ -106,33 +113,47 @@ def _iter_missing(
     """
     if prop.closed or prop.is_resource_tags or [value for _, value in declared] == live:
         return
-    if elements := [
-        ((*path, index), item)
-        for path, value in declared
-        if isinstance(value, list)
-        for index, item in enumerate(value)
-        if isinstance(item, Mapping | list)
-    ]:
-        returned = [item for value in live if isinstance(value, list) for item in value]
-        yield from _iter_missing(prop.element, elements, returned)
+
+    if elements := _list_nested_elements(declared):
+        live_lists = (value for value in live if isinstance(value, list))
+        yield from _iter_missing(prop.element, elements, list(chain.from_iterable(live_lists)))
+
     objects = [value for value in live if isinstance(value, Mapping)]
     if live and not objects:
         return  # It is returned in another form, such as JSON text, and is compared as a whole.
     for name, values in _group_fields(declared).items():
         child = prop.get_child(prop.get_schema_name(name))
         returned = _list_returned(child, name, objects)
-        is_missing = len(returned) < min(len(values), max(len(objects), 1))
-        is_unreadable = child.never_read_back or child.is_unread or child.is_unknown
-        if is_missing and (is_unreadable or (objects and not all(map(is_disabled, objects)))):
-            yield from ((child, path, value) for path, value in values)
-        if not (is_missing and is_unreadable):
-            yield from _iter_missing(child, values, returned)
+        expected_count = min(len(values), max(len(objects), 1))
+        if len(returned) < expected_count:
+            if child.never_read_back or child.is_unread or child.is_unknown:
+                yield from ((child, path, value) for path, value in values)
+                continue
+            # AWS omits the other fields of a disabled object.
+            if objects and not all(map(is_disabled, objects)):
+                yield from ((child, path, value) for path, value in values)
+        yield from _iter_missing(child, values, returned)
+
+
+def _list_nested_elements(declared: _Values) -> _Values:
+    """Return the elements of the declared lists that are objects or lists themselves."""
+    elements = []
+    for path, value in declared:
+        if not isinstance(value, list):
+            continue
+        for index, item in enumerate(value):
+            if isinstance(item, Mapping | list):
+                elements.append(((*path, index), item))
+    return elements
 
 
 def _group_fields(declared: _Values) -> Mapping[str, _Values]:
+    """Return the fields of the declared objects by name. A name with a reference in it is left out."""
     fields = defaultdict(list)
     for path, value in declared:
-        for name, item in value.items() if isinstance(value, Mapping) else ():
+        if not isinstance(value, Mapping):
+            continue
+        for name, item in value.items():
             if item is not None and "{{" not in name:
                 fields[name].append(((*path, name), item))
     return fields
@@ -140,10 +161,19 @@ def _group_fields(declared: _Values) -> Mapping[str, _Values]:
 
 def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Properties]) -> list[Any]:
     """Return a field's live values, under any of its names. Readers fill in empty write-only values."""
-    alternate = prop.rules.alternates.get(name) if len(prop.pattern) == 1 else None
-    names = (name, str(prop.path[-1]), alternate or name)
-    values = (next((item[key] for key in names if item.get(key) is not None), None) for item in objects)
-    return [value for value in values if value is not None and not (prop.never_read_back and is_empty(value))]
+    names = [name, str(prop.path[-1])]
+    if len(prop.pattern) == 1 and name in prop.rules.alternates:
+        names.append(prop.rules.alternates[name])
+
+    returned = []
+    for item in objects:
+        for key in names:
+            if item.get(key) is not None:
+                returned.append(item[key])
+                break
+    if prop.never_read_back:
+        return [value for value in returned if not is_empty(value)]
+    return returned
 
 
 def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
@@ -153,7 +183,9 @@ def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
     if prop.never_read_back:
         return prop.declaration.unreadable_reason or WRITE_ONLY_REASON
     is_unknown = prop.is_unknown and not is_declared(record.observed, prop.pattern)
-    return UNSUPPORTED_REASON if prop.is_unread or is_unknown else ""
+    if prop.is_unread or is_unknown:
+        return UNSUPPORTED_REASON
+    return ""
 
 
 def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) -> bool:
@@ -170,24 +202,24 @@ def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) ->
         fields = (_may_be_omitted(record, prop.get_child(name), item) for name, item in value.items())
         if is_disabled(value) or all(fields):
             return True
-    defaults = (
-        prop.get_default(record.properties if len(prop.pattern) == 1 else None),
-        declaration.reset_value,
-    )
+
+    parent = None
+    if len(prop.pattern) == 1:
+        parent = record.properties
+    defaults = (prop.get_default(parent), declaration.reset_value)
     return stringify_scalar(value) in map(stringify_scalar, defaults)
 
 
 def find_removed(record: ResourceState, live: Properties) -> list[str]:
     """Return the names of the declared properties that `live` lacks although AWS returns them when set."""
     root = get_record_context(record)
-    return [
-        name
-        for name, value in record.properties.items()
-        if name not in live
-        and name not in root.rules.uncaptured
-        and root.rules.alternates.get(name) not in live
-        and _is_removable(root.get_child(name), value)
-    ]
+    removed = []
+    for name, value in record.properties.items():
+        if name in live or name in root.rules.uncaptured or root.rules.alternates.get(name) in live:
+            continue
+        if _is_removable(root.get_child(name), value):
+            removed.append(name)
+    return removed
 
 
 def _is_removable(prop: PropertyContext, value: Any) -> bool:

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare.absence import is_equivalent_to_absent, is_required_scalar, is_unset
-from driftwarden.compare.canonical.document import is_json, try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.canonical.document import is_json
 from driftwarden.compare.canonical.text import is_version_prefix
-from driftwarden.compare.canonical.transform import matches_transform
-from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.explain import (
@@ -23,17 +20,18 @@ from driftwarden.compare.explain import (
     trace_rule,
 )
 from driftwarden.compare.lists import ListComparator
-from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.objects import (
     are_both_disabled,
-    diff_entries,
+    diff_tags_or_policies,
     flatten_api_fields,
     is_new_field,
+    replace_deprecated_fields,
     selects_other_variant,
 )
 from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.siblings.autoscaling import is_in_scaling_range
-from driftwarden.compare.siblings.owned import has_policy_resource, remove_sibling_values
+from driftwarden.compare.siblings.owned import remove_sibling_values
+from driftwarden.compare.stored_forms import is_physical_name, matches_normalized, matches_schema_transform
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
 from driftwarden.compare.values import (
     ValueComparator,
@@ -80,9 +78,9 @@ class ResourceDiffer:
         )
 
     @record_decisions(None)  # It looks something up by comparing, and so decides nothing about a value.
-    def matches_template(self, prop: PropertyContext, template: Any, aws: Any) -> bool:
+    def matches_template(self, prop: PropertyContext, template: Any, actual: Any) -> bool:
         """Return whether a live value matches a template value, ignoring fields that AWS filled in."""
-        return self.template_differ.is_equivalent(prop, template, aws)
+        return self.template_differ.is_equivalent(prop, template, actual)
 
     @property
     def template_differ(self) -> ResourceDiffer:
@@ -91,183 +89,155 @@ class ResourceDiffer:
             return self
         return replace(self, observed=False, values=replace(self.values, observed=False))
 
-    def _has_template_value(self, prop: PropertyContext, state: Any) -> bool:
+    def _has_template_value(self, prop: PropertyContext, expected: Any) -> bool:
         paths = self.record.template_paths
-        return bool(paths) and self.observed and state is not ABSENT and is_within(prop.path, paths)
+        return bool(paths) and self.observed and expected is not ABSENT and is_within(prop.path, paths)
 
-    def diff_unobserved(self, key: str, aws: Any) -> tuple[Difference, ...]:
-        """Diff a property that the observed baseline lacks against its template value."""
-        template = mark_unknown_values(self.record.properties)
-        return replace(self.template_differ, baseline=template).diff_property(key, template[key], aws)
-
-    def get_alternate_value(self, key: str, state: Any, live: Mapping[str, Any]) -> Any:
-        """Return the live value of a property that AWS reports under another name, or ABSENT.
-
-        Returns `state` if AWS lists just the names of the objects in `state`.
-        """
-        aws = live.get(self.root.rules.alternates.get(key, ""), ABSENT)
-        lists = isinstance(state, list) and isinstance(aws, list)
-        return state if lists and state and find_unmatched(state, aws, _is_named_by) == ([], []) else aws
-
-    def diff_property(self, key: str, state: Any, aws: Any) -> tuple[Difference, ...]:
+    def diff_property(self, key: str, expected: Any, actual: Any) -> tuple[Difference, ...]:
         """Diff one top-level property, ignoring values set by other resources of the stack."""
         prop = self.root.get_child(key)
-        if self._is_physical_name(prop, state, aws):
+        if self._is_physical_name(prop, expected, actual):
             return ()
-        return tuple(self.diff_field(prop, self.baseline, state, aws))
+        return tuple(self.diff_field(prop, self.baseline, expected, actual))
 
     @trace_rule("The name is the recorded physical name, or the declared name with the stack's prefix.")
-    def _is_physical_name(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
-        if self.observed or not (isinstance(state, str) and isinstance(aws, str)):
+    def _is_physical_name(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        if self.observed or not (isinstance(expected, str) and isinstance(actual, str)):
             return False
-        physical_id = self.record.physical_id
-        parts = {
-            physical_id,
-            *physical_id.split("|"),
-            physical_id.rsplit("/", 1)[-1],
-            physical_id.rsplit(":", 1)[-1],
-        }
-        if prop.create_only and aws in parts:
-            return True
-        prefixed = f"{self.context.stack}-{state}".lower() == aws.lower()
-        return bool(self.context.stack) and prefixed and (prop.create_only or aws in parts)
-
-    def diff_undeclared(self, prop: PropertyContext, state: Any, aws: Any) -> tuple[Difference, ...]:
-        """Return a change for an undeclared value, unless it is a default or a sibling resource set it."""
-        remaining = self.remove_sibling_values(prop, state, aws)
-        if self.is_equivalent(prop, state, remaining) or is_unset(self.values, prop, remaining):
-            return ()
-        if is_policy(try_parse_json(remaining)) and has_policy_resource(self.record, self.context):
-            record_decision(prop.path, aws, Verdict.EXPLAINED, "A policy resource of the stack declares it.")
-            return ()
-        return (Difference(path=prop.path, expected=state, live=remaining),)
+        return is_physical_name(prop, expected, actual, self.record.physical_id, self.context.stack)
 
     @trace_rule()
-    def is_equivalent(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
+    def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         """Return whether there are no differences at or below this property."""
-        return next(self.walk(prop, state, aws), None) is None
+        return next(self.walk(prop, expected, actual), None) is None
 
-    def walk(self, prop: PropertyContext, state: Any, aws: Any) -> Iterator[Difference]:
+    def walk(self, prop: PropertyContext, expected: Any, actual: Any) -> Iterator[Difference]:
         """Yield all differences at or below this property."""
-        if (state is UNKNOWN and not self._is_confirmed_absent(prop, aws)) or aws is UNKNOWN or state == aws:
-            record_decision(prop.path, (state, aws))
+        is_unknown = expected is UNKNOWN and not self._is_confirmed_absent(prop, actual)
+        if is_unknown or actual is UNKNOWN or expected == actual:
+            record_decision(prop.path, (expected, actual))
             return
-        if self._has_template_value(prop, state):
-            yield from self.template_differ.walk(prop, state, aws)
+        if self._has_template_value(prop, expected):
+            yield from self.template_differ.walk(prop, expected, actual)
             return
-        if self.is_aws_managed(prop, state):
+        if self.is_aws_managed(prop, expected):
             return
-        is_missing = aws is ABSENT or (is_empty(aws) and (prop.shape.properties or prop.never_read_back))
-        declared = (
-            self.template.get_value(prop) if state is ABSENT and self.observed and not is_missing else ABSENT
-        )
-        if declared is not ABSENT:
-            yield from self.template_differ.walk(
-                prop, mark_unknown_values(declared), ABSENT if aws is None else aws
-            )
-            return
-        if is_missing or aws is None:
-            differs = not (
-                is_equivalent_to_absent(self.values, prop, state)
-                or is_required_scalar(self.values, prop, state)
-            )
-        elif state is ABSENT or state is None:
-            differs = (self.observed or state is ABSENT) and not self._is_expected_addition(prop, aws)
-        else:
-            if (changes := self._diff_present_values(prop, state, aws)) is not None:
-                yield from changes
+
+        is_omitted = is_empty(actual) and (prop.shape.properties or prop.never_read_back)
+        is_missing = actual is ABSENT or is_omitted
+        if expected is ABSENT and self.observed and not is_missing:
+            declared = self.template.get_value(prop)
+            if declared is not ABSENT:
+                yield from self._diff_uncaptured_field(prop, declared, actual)
                 return
-            differs = not (
-                self._is_set_by_sibling(prop, state, aws) or self._is_within_declared_version(prop, aws)
-            )
-        if differs:
-            yield Difference(path=prop.path, expected=state, live=aws)
+
+        if is_missing or actual is None:
+            is_explained = self._may_be_missing(prop, expected)
+        elif expected is ABSENT or expected is None:
+            is_left_to_aws = expected is None and not self.observed
+            is_explained = is_left_to_aws or self._is_expected_addition(prop, actual)
+        elif (changes := self._diff_present_values(prop, expected, actual)) is not None:
+            yield from changes
+            return
+        else:
+            is_set_by_sibling = self._is_set_by_sibling(prop, expected, actual)
+            is_explained = is_set_by_sibling or self._is_within_declared_version(prop, actual)
+        if not is_explained:
+            yield Difference(path=prop.path, expected=expected, live=actual)
+
+    def _diff_uncaptured_field(
+        self, prop: PropertyContext, declared: Any, actual: Any
+    ) -> Iterator[Difference]:
+        if actual is None:
+            actual = ABSENT
+        return self.template_differ.walk(prop, mark_unknown_values(declared), actual)
+
+    def _may_be_missing(self, prop: PropertyContext, expected: Any) -> bool:
+        if is_equivalent_to_absent(self.values, prop, expected):
+            return True
+        return is_required_scalar(self.values, prop, expected)
 
     @trace_rule("The value was set by auto scaling or by another resource of the stack.")
-    def _is_set_by_sibling(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
-        if is_in_scaling_range(self.record, self.context, prop.pattern, aws, self.element):
+    def _is_set_by_sibling(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        if is_in_scaling_range(self.record, self.context, prop.pattern, actual, self.element):
             return True
-        return state in ("", False) and self.remove_sibling_values(prop, state, aws) is state
+        return expected in ("", False) and self.remove_sibling_values(prop, expected, actual) is expected
 
     @trace_rule("AWS upgraded the version within the range that the template declares.")
-    def _is_within_declared_version(self, prop: PropertyContext, aws: Any) -> bool:
+    def _is_within_declared_version(self, prop: PropertyContext, actual: Any) -> bool:
+        if not (self.observed and prop.versioned):
+            return False
         declared = self.template.get_value(prop)
-        return (
-            self.observed
-            and prop.versioned
-            and isinstance(declared, str)
-            and isinstance(aws, str)
-            and is_version_prefix(declared, aws)
-        )
+        return isinstance(declared, str) and isinstance(actual, str) and is_version_prefix(declared, actual)
 
     @trace_rule("AWS manages this property, and the template does not declare it.")
-    def is_aws_managed(self, prop: PropertyContext, state: Any) -> bool:
-        aws_managed = (
-            prop.read_only
-            or (prop.pattern in prop.rules.service_written and prop.pattern not in prop.rules.controlled_by)
-            or (prop.name in AWS_MANAGED_FIELDS and not prop.free)
-        )
-        if not aws_managed:
+    def is_aws_managed(self, prop: PropertyContext, expected: Any) -> bool:
+        if not prop.is_written_by_aws:
             return False
         if self.observed:
             return not is_declared(self.record.properties, prop.pattern)
-        return state is ABSENT
+        return expected is ABSENT
 
     def _diff_present_values(
-        self, prop: PropertyContext, state: Any, aws: Any
-    ) -> Iterator[Difference] | None:
+        self, prop: PropertyContext, expected: Any, actual: Any
+    ) -> Iterable[Difference] | None:
         """Return the nested differences of two values, or None if they differ as a whole."""
-        if self.values.is_equivalent(prop, state, aws) or (
-            state == [] and not self.observed and self.matches_default(prop, aws)
-        ):
-            return iter(())
-        if isinstance(state, Mapping) and isinstance(aws, Mapping):
-            if self.values.are_tags(prop, state, aws):
-                tags = self.values.get_user_tags(prop, {**state, **aws}) or ()
-                return diff_entries(prop, tags, (state, aws), (state, aws))
-            documents = self.values.normalize_policies(state, aws)
-            if documents is not None:
-                return diff_entries(prop, documents[0] | documents[1], (state, aws), documents)
-            return self._diff_maps(prop, state, aws)
-        if isinstance(state, list) and isinstance(aws, list):
-            return iter(()) if self._are_lists_equivalent(prop, state, aws) else None
-        return iter(()) if self._is_same_document(prop, state, aws) else None
+        if self.values.is_equivalent(prop, expected, actual):
+            return ()
+        if expected == [] and not self.observed and self.matches_default(prop, actual):
+            return ()
+
+        if isinstance(expected, Mapping) and isinstance(actual, Mapping):
+            entries = diff_tags_or_policies(self.values, prop, expected, actual)
+            if entries is not None:
+                return entries
+            return self._diff_maps(prop, expected, actual)
+
+        if isinstance(expected, list) and isinstance(actual, list):
+            is_same = self._are_lists_equivalent(prop, expected, actual)
+        else:
+            is_same = self._is_same_document(prop, expected, actual)
+        if is_same:
+            return ()
+        return None
 
     @trace_rule("Both values hold equivalent JSON documents, as a string or as an object.")
-    def _is_same_document(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
-        documents = self.values.parse_documents(prop, state, aws)
+    def _is_same_document(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        documents = self.values.parse_documents(prop, expected, actual)
         if documents is None:
             return False
         # A service that serializes an object itself may turn its numbers into strings.
-        content, both_strings = prop.content, is_json(state) and is_json(aws)
-        return self.is_equivalent(
-            replace(content, free=True, literal=content.literal or both_strings), *documents
-        )
+        content = prop.content
+        both_strings = is_json(expected) and is_json(actual)
+        content = replace(content, free=True, literal=content.literal or both_strings)
+        return self.is_equivalent(content, *documents)
 
     @trace_rule()
-    def _are_lists_equivalent(self, prop: PropertyContext, state: list[Any], aws: list[Any]) -> bool:
-        is_equivalent = trace_elements(self._build_element_comparator(prop, state), prop.path, state, aws)
+    def _are_lists_equivalent(self, prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:
+        is_equivalent = trace_elements(
+            self._build_element_comparator(prop, expected), prop.path, expected, actual
+        )
         rules = ListComparator(prop=prop, observed=self.observed, is_equivalent=is_equivalent)
         declared = self.template.get_value(prop)
-        if rules.are_equivalent(state, aws, declared):
+        if rules.are_equivalent(expected, actual, declared):
             return True
-        remaining = self.remove_sibling_values(prop, state, aws)
-        return remaining is not aws and rules.are_equivalent(state, remaining, declared)
+        remaining = self.remove_sibling_values(prop, expected, actual)
+        return remaining is not actual and rules.are_equivalent(expected, remaining, declared)
 
     def _build_element_comparator(
-        self, prop: PropertyContext, state: list[Any]
+        self, prop: PropertyContext, expected: list[Any]
     ) -> Callable[[PropertyContext, Any, Any], bool]:
         """Return a comparator that uses each observed element's own template declaration."""
-        indexes = {id(item): index for index, item in enumerate(state)}
+        indexes = {id(item): index for index, item in enumerate(expected)}
         differs: dict[int, ResourceDiffer] = {}
 
-        def is_equivalent(element: PropertyContext, item: Any, aws: Any) -> bool:
+        def is_equivalent(element: PropertyContext, item: Any, actual: Any) -> bool:
             index = indexes.get(id(item))
             if index is None or not isinstance(item, Mapping | list):
-                return self.is_equivalent(element, item, aws)
+                return self.is_equivalent(element, item, actual)
             if index not in differs:
                 differs[index] = self.narrow_to_element(prop, index, item)
-            return differs[index].is_equivalent(element, item, aws)
+            return differs[index].is_equivalent(element, item, actual)
 
         return is_equivalent
 
@@ -279,41 +249,49 @@ class ResourceDiffer:
         def matches(declared: Any) -> bool:
             return replace(self, element=item).matches_template(prop.element, declared, item)
 
-        return replace(
-            self, element=item, template=self.template.narrow_to_element(prop, index, item, matches)
-        )
+        template = self.template.narrow_to_element(prop, index, item, matches)
+        return replace(self, element=item, template=template)
 
-    def remove_sibling_values(self, prop: PropertyContext, state: Any, aws: Any) -> Any:
+    def remove_sibling_values(self, prop: PropertyContext, expected: Any, actual: Any) -> Any:
         """Return the live value without the parts that other resources of the stack manage."""
-        remaining = remove_sibling_values(self.record, self.context, prop, state, aws, self.matches_template)
-        record_removed(prop.path, aws, remaining, "Other resources of the stack set the extra values.")
+        remaining = remove_sibling_values(
+            self.record, self.context, prop, expected, actual, self.matches_template
+        )
+        record_removed(prop.path, actual, remaining, "Other resources of the stack set the extra values.")
         return remaining
 
     def _diff_maps(
-        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
+        self, prop: PropertyContext, expected: Mapping[str, Any], actual: Mapping[str, Any]
     ) -> Iterator[Difference]:
-        if selects_other_variant(state, aws):
-            yield Difference(path=prop.path, expected=state, live=aws)
+        if selects_other_variant(expected, actual):
+            yield Difference(path=prop.path, expected=expected, live=actual)
             return
-        seen = set()
-        state, aws = flatten_api_fields(prop, state), flatten_api_fields(prop, aws)
-        state = self._replace_deprecated_fields(prop, state, aws)
-        disabled = not prop.free and are_both_disabled(prop, state, aws)
+
+        expected = flatten_api_fields(prop, expected)
+        actual = flatten_api_fields(prop, actual)
+        if not self.observed:
+            expected = replace_deprecated_fields(prop, expected, actual)
+        disabled = not prop.free and are_both_disabled(prop, expected, actual)
         if disabled and not self.observed:
-            state = {key: value for key, value in state.items() if key in aws}
-        for key, value in state.items():
-            live_key = key if key in aws else prop.get_schema_name(key)
+            expected = {key: value for key, value in expected.items() if key in actual}
+
+        seen = set()
+        for key, value in expected.items():
+            live_key = key
+            if key not in actual:
+                live_key = prop.get_schema_name(key)
             seen.add(live_key)
             child = prop.get_child(live_key)
-            if self.observed and live_key != key and live_key not in aws:
+            if self.observed and live_key != key and live_key not in actual:
                 # The reader captured this spelling, so it is the one that a restored value has.
                 child = replace(child, path=(*prop.path, key))
-            yield from self.diff_field(child, state, value, aws.get(live_key, ABSENT))
+            yield from self.diff_field(child, expected, value, actual.get(live_key, ABSENT))
+
         if (self.observed or prop.closed) and not disabled:
-            for key, value in aws.items():
+            for key, value in actual.items():
                 if key not in seen and not self._is_new_field(prop.get_child(key), prop):
-                    state_value = state.get(prop.get_schema_name(key), ABSENT)
-                    yield from self.diff_field(prop.get_child(key), state, state_value, value)
+                    expected_value = expected.get(prop.get_schema_name(key), ABSENT)
+                    yield from self.diff_field(prop.get_child(key), expected, expected_value, value)
 
     @trace_rule(
         "The field is newer than the snapshot or capture, so AWS may have added it.", Verdict.NOT_CHECKED
@@ -322,75 +300,55 @@ class ResourceDiffer:
         is_new = is_new_field(parent, str(prop.path[-1]), self.record.schema_date)
         return is_new and self.template.get_value(prop) is ABSENT
 
-    def _replace_deprecated_fields(
-        self, prop: PropertyContext, state: Mapping[str, Any], aws: Mapping[str, Any]
-    ) -> Mapping[str, Any]:
-        """Replace deprecated template fields with the fields that the service returns instead."""
-        deprecated = {
-            key: convert
-            for key in state
-            if (convert := prop.rules.successors.get((*prop.pattern, key))) and is_empty(aws.get(key))
-        }
-        if self.observed or not deprecated:
-            return state
-        replacements = {
-            key: value for name, convert in deprecated.items() for key, value in convert(state[name]).items()
-        }
-        return replacements | {key: value for key, value in state.items() if key not in deprecated}
-
     def diff_field(
-        self, prop: PropertyContext, parent: Mapping[str, Any], state: Any, aws: Any
+        self, prop: PropertyContext, parent: Mapping[str, Any], expected: Any, actual: Any
     ) -> Iterator[Difference]:
         """Yield the differences in one field. `parent` is the baseline object that contains it."""
-        differ = self.template_differ if self._has_template_value(prop, state) else self
-        changes = tuple(differ.walk(prop, state, aws))
-        if changes and not differ._is_normalized_by_service(prop, parent, aws):
+        differ = self
+        if self._has_template_value(prop, expected):
+            differ = self.template_differ
+        changes = tuple(differ.walk(prop, expected, actual))
+        if changes and not differ._is_normalized_by_service(prop, parent, actual):
             yield from changes
 
     @trace_rule("The live value is the service's normalized form of the declared value.")
-    def _is_normalized_by_service(self, prop: PropertyContext, parent: Mapping[str, Any], aws: Any) -> bool:
-        if (convert := prop.declaration.normalize) is not None:
-            if aws is ABSENT:
-                return not self.observed and prop.is_default(convert(parent))
-            return bool(convert(parent) == (aws.strip() if type(aws) is str else aws))
-        expressions = prop.rules.schema.transforms.get(prop.pattern)
+    def _is_normalized_by_service(
+        self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any
+    ) -> bool:
+        if prop.declaration.normalize is not None:
+            return matches_normalized(
+                prop, prop.declaration.normalize, parent, actual, observed=self.observed
+            )
         # An observed value has already been transformed.
-        if self.observed or (isinstance(aws, bool) and isinstance(parent.get(prop.name), bool)):
-            return False
-        if expressions is None:
-            return False
-        # Transforms are relative to the parent or to the root; the latter name the top-level property.
-        root_expressions = [expression for expression in expressions if prop.pattern[0] in expression]
-        return matches_transform(expressions, parent, aws) or matches_transform(
-            root_expressions, self.baseline, aws
-        )
+        return not self.observed and matches_schema_transform(prop, parent, self.baseline, actual)
 
-    def _is_confirmed_absent(self, prop: PropertyContext, aws: Any) -> bool:
+    def _is_confirmed_absent(self, prop: PropertyContext, actual: Any) -> bool:
         # An unknown template value may be `AWS::NoValue` or empty.
         is_unknown = any(value.path == prop.path for value in self.record.unknown_values)
-        return (aws is ABSENT or aws is None) and not prop.never_read_back and not is_unknown
+        is_missing = actual is ABSENT or actual is None
+        return is_missing and not prop.never_read_back and not is_unknown
 
-    def matches_default(self, prop: PropertyContext, aws: Any) -> bool:
+    def matches_default(self, prop: PropertyContext, actual: Any) -> bool:
         """Return whether a live value is the property's default, in any equivalent format."""
         default = prop.get_default(resource={})
-        return default is not ABSENT and not is_deeply_empty(default) and self.is_default(prop, default, aws)
+        return (
+            default is not ABSENT and not is_deeply_empty(default) and self.is_default(prop, default, actual)
+        )
 
     @trace_rule("AWS sets this value when none is given.", Verdict.DEFAULT)
-    def is_default(self, prop: PropertyContext, default: Any, aws: Any) -> bool:
+    def is_default(self, prop: PropertyContext, default: Any, actual: Any) -> bool:
         """Return whether a live value matches a given default, ignoring fields that AWS filled in."""
-        return self.template_differ.is_equivalent(prop, default, aws)
+        return self.template_differ.is_equivalent(prop, default, actual)
 
     @trace_rule("The added value is declared, or was set by another resource of the stack.")
-    def _is_expected_addition(self, prop: PropertyContext, aws: Any) -> bool:
-        if is_unset(self.values, prop, aws) or (self.observed and is_inactive_setting(prop, aws)):
+    def _is_expected_addition(self, prop: PropertyContext, actual: Any) -> bool:
+        if is_unset(self.values, prop, actual) or (self.observed and is_inactive_setting(prop, actual)):
             return True
-        if self.matches_default(prop, aws):
+        if self.matches_default(prop, actual):
             return True
-        if not is_empty(aws) and self.remove_sibling_values(prop, [], aws) in ([], {}):
+        if not is_empty(actual) and self.remove_sibling_values(prop, [], actual) in ([], {}):
             return True
-        declared = self.template.get_value(prop) if self.observed else ABSENT
-        return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), aws)
-
-
-def _is_named_by(block: Any, name: Any) -> bool:
-    return isinstance(block, Mapping) and name in block.values()
+        if not self.observed:
+            return False
+        declared = self.template.get_value(prop)
+        return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), actual)

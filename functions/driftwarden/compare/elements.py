@@ -34,12 +34,15 @@ def has_pairs(prop: PropertyContext) -> bool:
 
 def is_list_element(prop: PropertyContext, value: Any) -> bool:
     """Return whether a value directly below `prop` is a list element, not a field or a tag's value."""
-    return value is not ABSENT and has_elements(prop) and (isinstance(value, Mapping) or not has_pairs(prop))
+    if value is ABSENT or not has_elements(prop):
+        return False
+    return isinstance(value, Mapping) or not has_pairs(prop)
 
 
 def get_element_key(prop: PropertyContext, element: Any) -> str | None:
     """Return the key of a list element, or None if it has none. Unknown parts of a key are `***`."""
-    return (prop.declaration.element_key or get_element_name)(to_plain_text(element))
+    get_key = prop.declaration.element_key or get_element_name
+    return get_key(to_plain_text(element))
 
 
 def index_elements(prop: PropertyContext, value: Any) -> dict[str, Any] | None:
@@ -53,7 +56,9 @@ def index_elements(prop: PropertyContext, value: Any) -> dict[str, Any] | None:
     if value is ABSENT or value is None:
         return {}
     if isinstance(value, Mapping) and has_pairs(prop):
-        return None if any(isinstance(item, Mapping | list) for item in value.values()) else dict(value)
+        if any(isinstance(item, Mapping | list) for item in value.values()):
+            return None
+        return dict(value)
     if not isinstance(value, list):
         return None
     elements: dict[str, Any] = {}
@@ -74,7 +79,8 @@ def get_element(resource_type: str, root: Any, path: Path) -> Any:
         root: All declared, expected or live properties of a resource.
         path: The path of a difference.
     """
-    if path and isinstance(items := get_value(root, path[:-1]), list):
+    items = get_value(root, path[:-1])
+    if path and isinstance(items, list):
         elements = index_elements(get_property(resource_type, path[:-1]), items) or {}
         return elements.get(str(path[-1]), ABSENT)
     return get_value(root, path)
@@ -89,17 +95,25 @@ def replace_element(resource_type: str, root: Any, path: Path, value: Any) -> An
         path: The path of a difference. A missing list or map is created.
         value: The new value; ABSENT removes it. A tag is converted to the format of the other tags.
     """
-    prop, current = get_property(resource_type, path[:-1]), get_value(root, path[:-1])
+    prop = get_property(resource_type, path[:-1])
+    current = get_value(root, path[:-1])
     elements = index_elements(prop, current)
     if elements is None:
         is_malformed_list = has_elements(prop) and isinstance(current, list)
-        return root if is_malformed_list else replace_value(root, path, value)
-    key, is_bare = str(path[-1]), has_pairs(prop) and not isinstance(value, Mapping)
+        if is_malformed_list:
+            return root
+        return replace_value(root, path, value)
+    key = str(path[-1])
+    is_value_only = has_pairs(prop) and not isinstance(value, Mapping)
     if value is ABSENT and key not in elements:
         return root
-    if isinstance(current, Mapping) or (is_bare and not isinstance(current, list)):
+    if isinstance(current, Mapping) or (is_value_only and not isinstance(current, list)):
         return replace_value(root, path, unwrap_pair(value))
-    elements[key] = {"Key": key, "Value": value} if is_bare and value is not ABSENT else value
+
+    if is_value_only and value is not ABSENT:
+        elements[key] = {"Key": key, "Value": value}
+    else:
+        elements[key] = value
     return replace_value(root, path[:-1], [item for item in elements.values() if item is not ABSENT])
 
 
@@ -118,7 +132,9 @@ def iter_differing_elements(resource_type: str, before: Any, after: Any, path: P
         if old is None or new is None:
             yield prop.path
         else:
-            yield from ((*prop.path, k) for k in old | new if old.get(k, ABSENT) != new.get(k, ABSENT))
+            for key in old | new:
+                if old.get(key, ABSENT) != new.get(key, ABSENT):
+                    yield (*prop.path, key)
 
 
 def unwrap_pair(element: Any) -> Any:
@@ -138,4 +154,6 @@ def to_plain_text(value: Any, max_depth: int = 40) -> Any:
         return [to_plain_text(item, max_depth - 1) for item in value]
     if value is UNKNOWN:
         return "***"
-    return "".join(value) if isinstance(value, str) else value
+    if not isinstance(value, str):
+        return value
+    return "".join(value)  # Unlike `str`, this reveals a `SecretText`.

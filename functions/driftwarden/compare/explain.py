@@ -1,7 +1,9 @@
-"""Record the decisions of a comparison, for `--why`.
+"""Record why a comparison accepted each value, for the `explain` command.
 
-Nothing is recorded outside `record_decisions`. A rule that does not match discards the decisions made on its
-behalf, so that only the attempt that succeeded remains. `scan/decisions.py` turns them into output.
+A decision says, for example, that `DelaySeconds` is as expected because "5" is the string form of 5.
+
+Nothing is recorded outside `record_decisions`. Rules call other rules. If the outer rule does not match, the
+decisions of the inner ones are discarded. `scan/decisions.py` turns the remaining decisions into output.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Any, Final, ParamSpec, TypeAlias
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import UNKNOWN, Path, SecretText
 from driftwarden.core.property_paths import iter_nodes
+from driftwarden.resources.spec.siblings import list_or_empty
 
 P = ParamSpec("P")
 ElementCheck: TypeAlias = Callable[[PropertyContext, Any, Any], bool]
@@ -76,18 +79,22 @@ def record_decision(
     """Record a decision about `values`. If they contain UNKNOWN, which matches anything, it is no check."""
     if (decisions := _decisions.get()) is not None:
         if any(node is UNKNOWN for node in iter_nodes(values)):
-            verdict, rule = Verdict.NOT_CHECKED, _UNKNOWN_RULE
+            verdict = Verdict.NOT_CHECKED
+            rule = _UNKNOWN_RULE
         decisions.append(Decision(path, verdict, rule, origin))
 
 
 def record_removed(path: Path, live: object, remaining: object, rule: str) -> None:
     """Record that a rule explains the parts of a live value that `remaining` lacks."""
-    if (decisions := _decisions.get()) is not None and live != remaining:
-        decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers=not isinstance(live, list)))
-        if isinstance(live, list):
-            kept = remaining if isinstance(remaining, list) else []
-            removed = (index for index, item in enumerate(live) if item not in kept)
-            decisions += (Decision((*path, index), Verdict.EXPLAINED, rule) for index in removed)
+    decisions = _decisions.get()
+    if decisions is None or live == remaining:
+        return
+
+    decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers=not isinstance(live, list)))
+    kept = list_or_empty(remaining)
+    for index, item in enumerate(list_or_empty(live)):
+        if item not in kept:
+            decisions.append(Decision((*path, index), Verdict.EXPLAINED, rule))
 
 
 def trace_rule(
@@ -114,7 +121,7 @@ def trace_rule(
             with record_decisions(inner):
                 matched = predicate(*args, **kwargs)
             if matched:
-                decisions += _conclude(Decision((), verdict, rule, origin, covers), inner, args)
+                decisions += _list_rule_decisions(Decision((), verdict, rule, origin, covers), inner, args)
             return matched
 
         return wrapper
@@ -122,22 +129,33 @@ def trace_rule(
     return decorate
 
 
-def _conclude(decision: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
+def _list_rule_decisions(decision: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
     """Return the decisions made on behalf of a rule that matched, followed by its own."""
     if not decision.rule:
         return inner
-    path = (next((arg for arg in args if isinstance(arg, PropertyContext)), None) or args[0].prop).path
+
+    path = _find_property(args).path
     if any(isinstance(arg, SecretText) for arg in args):
         inner = [item for item in inner if item.path == path]  # The keys of a secret document are secret.
     if decision.verdict is Verdict.DEFAULT:
-        inner = [
-            replace(decision, path=d.path, covers=d.covers) if d.verdict.is_accepted else d for d in inner
-        ]
+        # Everything inside a default value is a default too.
+        for index, item in enumerate(inner):
+            if item.verdict.is_accepted:
+                inner[index] = replace(decision, path=item.path, covers=item.covers)
     if inner or not decision.covers:
         return [*inner, replace(decision, path=path, covers=False)]
     with record_decisions(inner):
         record_decision(path, args, decision.verdict, decision.rule, decision.origin)
     return inner
+
+
+def _find_property(args: Sequence[Any]) -> PropertyContext:
+    """Return the property that a rule was called for: an argument, or else `self.prop`."""
+    for arg in args:
+        if isinstance(arg, PropertyContext):
+            return arg
+    prop: PropertyContext = args[0].prop
+    return prop
 
 
 def trace_elements(check: ElementCheck, path: Path, expected: list[Any], live: list[Any]) -> ElementCheck:
@@ -147,19 +165,22 @@ def trace_elements(check: ElementCheck, path: Path, expected: list[Any], live: l
     """
     if _decisions.get() is None:
         return check
-    unpaired, depth = list(expected), len(path)
+    unpaired = list(expected)
+    depth = len(path)
     for index, item in enumerate(live):
         if item in unpaired:
             unpaired.remove(item)
             record_decision((*path, index), item)
 
-    def traced(prop: PropertyContext, state: Any, element: Any) -> bool:
+    def traced(prop: PropertyContext, expected_element: Any, element: Any) -> bool:
         inner: list[Decision] = []
         with record_decisions(inner):
-            result = check(prop, state, element)
+            result = check(prop, expected_element, element)
         if (decisions := _decisions.get()) is not None:
             positions = [index for index, item in enumerate(live) if item is element]
-            decisions += (replace(d, path=(*path, i, *d.path[depth:])) for i in positions for d in inner)
+            for position in positions:
+                for decision in inner:
+                    decisions.append(replace(decision, path=(*path, position, *decision.path[depth:])))
         return result
 
     return traced

@@ -1,4 +1,9 @@
-"""Check live values against another stack's declaration, since no scanner may be watching that stack."""
+"""Check live values against another stack's declaration, since no scanner may be watching that stack.
+
+For example, another stack attaches a policy to our bucket. That explains the live policy only while both
+have the same statements. The answer is unknown if the declaration is hidden (secret or unresolved), or if
+that stack's deploy has failed or is running.
+"""
 
 from __future__ import annotations
 
@@ -52,11 +57,14 @@ def check_candidates(
         type_names: The types that can declare the value.
         may_declare: Whether a hidden, failed or unfinished resource could declare it.
     """
-    answers = [
-        other.is_deployed if other.is_deployed.is_unknown else HIDDEN_DECLARATION
-        for other in iter_declarations(context, *type_names)
-        if is_being_removed(other) or may_declare(other)
-    ]
+    answers = []
+    for other in iter_declarations(context, *type_names):
+        if not (is_being_removed(other) or may_declare(other)):
+            continue
+        if other.is_deployed.is_unknown:
+            answers.append(other.is_deployed)
+        else:
+            answers.append(HIDDEN_DECLARATION)
     return combine_any([*answers, context.other_stacks.check_unread(*type_names)])
 
 
@@ -79,18 +87,23 @@ def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) 
     """Return whether a policy resource declares a live policy. Unknown if that depends on a hidden part."""
     name = next((name for name in _POLICY_PROPERTIES if name in owner.properties), "")
     declared = try_parse_json(owner.properties.get(name))
-    answer = HIDDEN_DECLARATION if is_hidden(declared) else YES
+    answer = YES
+    if is_hidden(declared):
+        answer = HIDDEN_DECLARATION
+
     if is_policy(declared):
         live = _normalize(try_parse_json(policy), is_declared=False)
         record, expected = apply_controllers(
             owner, {name: _normalize(declared, is_declared=True)}, {name: live}, context
         )
         differ = ResourceDiffer.from_record(record, expected, context)
-        answer = answer if differ.matches_template(differ.root.get_child(name), expected[name], live) else NO
+        if not differ.matches_template(differ.root.get_child(name), expected[name], live):
+            answer = NO
     return _allow_for_deployment(answer, owner, context)
 
 
 def _allow_for_deployment(answer: Answer, owner: ResourceState, context: ComparisonContext) -> Answer:
+    """Return `answer`, or unknown if the owner's declaration may not be the one that is deployed."""
     if owner.is_deployed.is_unknown:
         return owner.is_deployed
     if answer.is_no and isinstance(owner, ForeignResource):
@@ -108,10 +121,13 @@ def _has_uncertain_output(owner: ForeignResource, context: ComparisonContext) ->
 
 
 def _normalize(value: Any, *, is_declared: bool) -> Any:
+    """Return a policy with UNKNOWN for its hidden parts, and one form for all origin access identities."""
     if isinstance(value, list):
         return [_normalize(item, is_declared=is_declared) for item in value]
     if not isinstance(value, Mapping):
-        return UNKNOWN if is_declared and is_hidden(value) else value
+        if is_declared and is_hidden(value):
+            return UNKNOWN
+        return value
     # S3 returns an origin access identity by its ARN, which only a request could map to the canonical user.
     principal = value.get("AWS")
     is_identity = isinstance(principal, str) and _ORIGIN_IDENTITY in principal

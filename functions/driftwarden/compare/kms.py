@@ -8,16 +8,18 @@ from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.context import ComparisonContext
 
 ALIAS = re.compile(r"(?:arn:aws[\w-]*:kms:[^:]*:[^:]*:)?(alias/.+)")
+"""`alias/orders`, or its ARN."""
 KEY_ID = re.compile(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
+"""`1234abcd-12ab-34cd-56ef-1234567890ab`, or a multi-Region key's `mrk-1234abcd...`."""
 
 
-def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
+def is_same_key(expected: str, actual: str, context: ComparisonContext) -> bool:
     """Return whether one value is a KMS key and the other may be its alias.
 
     An alias declared in the stack must target that key. Other aliases cannot be resolved without an API call,
     so they match any key in the same account and region. Captures and snapshots detect a later change of key.
     """
-    for alias_text, key_text in ((state, aws), (aws, state)):
+    for alias_text, key_text in ((expected, actual), (actual, expected)):
         alias = ALIAS.fullmatch(alias_text)
         if alias is None or ALIAS.fullmatch(key_text):
             continue
@@ -30,12 +32,12 @@ def is_same_key(state: str, aws: str, context: ComparisonContext) -> bool:
     return False
 
 
-def is_resolved_alias(declared: object, aws: object) -> bool:
+def is_resolved_alias(declared: object, actual: object) -> bool:
     """Return whether AWS returns a key where the template names an alias."""
     return bool(
         isinstance(declared, str)
         and ALIAS.fullmatch(declared)
-        and KEY_ID.fullmatch(_extract_key_id(str(aws)))
+        and KEY_ID.fullmatch(_extract_key_id(str(actual)))
     )
 
 
@@ -43,7 +45,9 @@ def _find_alias_target(alias: str, context: ComparisonContext) -> str | None:
     for record in context.find_by_type("AWS::KMS::Alias"):
         if alias in (record.physical_id, record.properties.get("AliasName")):
             target = record.properties.get("TargetKeyId")
-            return target if isinstance(target, str) else None
+            if isinstance(target, str):
+                return target
+            return None
     return None
 
 

@@ -1,6 +1,7 @@
 """Recover the non-ASCII characters that CloudFormation returns as `?`.
 
-`GetTemplate` and `DescribeStacks` both do this (cloudformation-coverage-roadmap, issues 814 and 1220).
+`GetTemplate` and `DescribeStacks` both do this (cloudformation-coverage-roadmap, issues 814 and 1220). If the
+template reads `Z?rich` and the live value is `Zürich`, then `Zürich` is expected.
 """
 
 from __future__ import annotations
@@ -15,11 +16,15 @@ from driftwarden.compare.canonical.document import try_parse_json
 
 _NON_ASCII: Final = re.compile(r"[^\x00-\x7f]")
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]+={0,2}")
-_FIELD: Final = r"(?:[\d*/,#LW-]|[A-Za-z]{3})+"
-_LITERAL_MARK: Final = re.compile(
-    rf"(?:^|cron\()(?:[\d*/,-]+ +){{2,3}}(?:\? +{_FIELD} +{_FIELD}|{_FIELD} +{_FIELD} +\?)"
-    r"|\b[a-z]+://[^\s/?]+/[^\s?]*\?[\w.-]+="
-)
+_CRON_FIELD: Final = r"(?:[\d*/,#LW-]|[A-Za-z]{3})+"
+"""A day or month field: `*`, `6#3` or `MON-FRI`."""
+_CRON_TIME: Final = r"(?:^|cron\()(?:[\d*/,-]+ +){2,3}"
+"""The fields before the day: `cron(0 12 `."""
+_CRON_DAYS: Final = rf"(?:\? +{_CRON_FIELD} +{_CRON_FIELD}|{_CRON_FIELD} +{_CRON_FIELD} +\?)"
+"""`? * MON` or `1 * ?`."""
+_URL_WITH_QUERY: Final = r"\b[a-z]+://[^\s/?]+/[^\s?]*\?[\w.-]+="
+"""`https://example.com/search?q=`."""
+_LITERAL_MARK: Final = re.compile(f"{_CRON_TIME}{_CRON_DAYS}|{_URL_WITH_QUERY}")
 """A `?` that is syntax: a day field of a cron expression, or the start of a URL's query."""
 _SURROGATE_PAIR: Final = re.compile("[\U00010000-\U0010ffff]")
 
@@ -37,14 +42,7 @@ def restore_text(declared: Any, live: Any) -> Any:
         return _restore_elements(declared, live)
     if not isinstance(live, Mapping):
         return _restore_elements([declared], live)[0]
-    renamed = [name for name in declared if name not in live]
-    names = dict(
-        zip(renamed, _restore_elements(renamed, [name for name in live if name not in declared]), strict=True)
-    )
-    return {
-        names.get(name, name): restore_text(value, live.get(names.get(name, name), live))
-        for name, value in declared.items()
-    }
+    return _restore_map(declared, live)
 
 
 def may_be_damaged(desired: Any, live: Any) -> bool:
@@ -58,36 +56,67 @@ def list_lossy_forms(text: str) -> set[str]:
     return {_NON_ASCII.sub("?", form) for form in (text, _SURROGATE_PAIR.sub("??", text))}
 
 
+def _restore_map(declared: Mapping[str, Any], live: Mapping[str, Any]) -> dict[str, Any]:
+    """Restore the keys of a map, and then its values."""
+    missing = [name for name in declared if name not in live]
+    extra = [name for name in live if name not in declared]
+    live_names = dict(zip(missing, _restore_elements(missing, extra), strict=True))
+
+    restored = {}
+    for name, value in declared.items():
+        live_name = live_names.get(name, name)
+        # If AWS returns no such key, the text may be anywhere in the live map.
+        restored[live_name] = restore_text(value, live.get(live_name, live))
+    return restored
+
+
 def _restore_string(declared: str, live: Any) -> str:
-    if original := next((text for text in _iter_texts(live) if declared in list_lossy_forms(text)), None):
-        return original
+    for text in _iter_texts(live):
+        if declared in list_lossy_forms(text):
+            return text
+
     if decoded := decode_base64_text(declared):
         restored = _restore_string(decoded, live)
-        return declared if restored == decoded else base64.b64encode(restored.encode()).decode()
+        if restored == decoded:
+            return declared
+        return base64.b64encode(restored.encode()).decode()
     document = _parse_document(declared)
     restored = restore_text(document, live)
-    return declared if restored == document else json.dumps(restored, ensure_ascii=False)
+    if restored == document:
+        return declared
+    return json.dumps(restored, ensure_ascii=False)
 
 
 def _restore_elements(declared: list[Any], live: Any) -> list[Any]:
     """Pair each element with the most similar live one, because different texts can have the same form."""
-    if not isinstance(live, list):
-        return [
-            restore_text(item, live) if isinstance(live, Mapping) or isinstance(item, str) else item
-            for item in declared
-        ]
-    unused = {
-        index: set[str]().union(*map(list_lossy_forms, _iter_texts(item))) for index, item in enumerate(live)
-    }
     restored = []
+    if not isinstance(live, list):
+        for item in declared:
+            if isinstance(live, Mapping) or isinstance(item, str):
+                restored.append(restore_text(item, live))
+            else:
+                restored.append(item)
+        return restored
+
+    unused = {index: _collect_lossy_forms(item) for index, item in enumerate(live)}
     for item in declared:
         texts = set(_iter_texts(item))
         damaged = {text for text in texts if "?" in text}
         scores = {index: len(texts & forms) for index, forms in unused.items() if damaged & forms}
         if scores:
-            del unused[best := max(scores, key=scores.__getitem__)]
-        restored.append(restore_text(item, live[best]) if scores else item)
+            best = max(scores, key=scores.__getitem__)
+            del unused[best]
+            restored.append(restore_text(item, live[best]))
+        else:
+            restored.append(item)
     return restored
+
+
+def _collect_lossy_forms(value: Any) -> set[str]:
+    forms: set[str] = set()
+    for text in _iter_texts(value):
+        forms.update(list_lossy_forms(text))
+    return forms
 
 
 def _iter_texts(value: Any) -> Iterator[str]:
@@ -99,18 +128,23 @@ def _iter_texts(value: Any) -> Iterator[str]:
         value = _parse_document(value)
     if isinstance(value, Mapping):
         value = [*value, *value.values()]
-    for item in value if isinstance(value, list) else ():
-        yield from _iter_texts(item)
+    if isinstance(value, list):
+        for item in value:
+            yield from _iter_texts(item)
 
 
 def decode_base64_text(text: str) -> str:
     """Return the text that `Fn::Base64` encoded, such as user data, or "" if `text` is anything else."""
     try:
-        return base64.b64decode(text).decode() if _BASE64.fullmatch(text) else ""
+        if not _BASE64.fullmatch(text):
+            return ""
+        return base64.b64decode(text).decode()
     except ValueError:
         return ""
 
 
 def _parse_document(text: str) -> Any:
     document = try_parse_json(text)
-    return document if isinstance(document, Mapping | list) else None
+    if isinstance(document, Mapping | list):
+        return document
+    return None

@@ -132,13 +132,13 @@ HEADER_LISTS = frozenset(
 HEADER_NAMES = frozenset({("SingleHeader", "Name"), ("SingleQueryArgument", "Name")})
 """Paths of header and query argument names that AWS WAF stores in lowercase."""
 
-LOWER_CASING_SERVICES = (
-    *(["RDS"], ["DocDB"], ["Neptune"], ["Redshift"], ["ElastiCache"], ["MemoryDB"], ["DAX"], ["DMS"]),
+LOWER_CASING_SERVICES = frozenset(
+    {"RDS", "DocDB", "Neptune", "Redshift", "ElastiCache", "MemoryDB", "DAX", "DMS"}
 )
 DATABASE_NAME = re.compile(
     r"(Identifiers?|(Group|Cluster|Cache|Snapshot|ACL)Name|GroupId|ClusterId|UserIds?|SourceIds|StaticMembers)$"
 )
-"""Identifiers that the database services store in lowercase."""
+"""Identifiers that the database services store in lowercase, such as `DBSubnetGroupName`."""
 
 FILTER = re.compile(r"(Filters?|Dimensions?|Targets?|Conditions?|Expression|Criteri(a|on)|Match)$")
 """Names of filter objects, whose `Values` are unordered alternatives."""
@@ -156,7 +156,7 @@ PLACEMENT = re.compile(
     r"((Subnets?|AvailabilityZones?|SecurityGroups?|Networks?|Volumes?|Addresses|Regions|Accounts)(Ids|Mappings)?"
     r"|GroupSet|NetworkInterfaces|(IpAddress|Storage)Types|BlockDeviceMappings|Attributes|Versions)$"
 )
-"""Placement and platform lists that services fill in when the template omits them."""
+"""Placement and platform lists that services fill in when the template omits them, such as `SubnetIds`."""
 
 PASSWORD_KEY = re.compile(r"(?!encrypted)[\w.-]*password", re.IGNORECASE)
 """Keys that AWS never adds to a map. Glue returns a declared `PASSWORD` as `ENCRYPTED_PASSWORD`."""
@@ -178,31 +178,33 @@ OPT_IN_FLAG = re.compile(
     r"|^(AllowClassicFlow|AnonymousAuth|DataTrace|Ignore(Client)?Certificate)"
     r"|(Protection(Enabled)?|[a-z](Disabled|Suspended))$"
 )
-"""Names of flags that default to false."""
+"""Names of flags that default to false, such as `EnableKeyRotation` or `DeletionProtection`."""
 
 TOGGLE_VALUES = frozenset({"enabled", "disabled", "enable", "disable", "active", "inactive", "on", "off"})
 """On/off values that services accept in any case and return in their own."""
 
+_ARN_OR_ROLE = re.compile(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$")
+_KMS_KEY = re.compile(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$")
+_COMPUTE_RESOURCE = re.compile(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$")
+_RESOURCE_NAME = re.compile(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$")
+_RESOURCE_ID = re.compile(r"(HostedZoneId|Identifiers?)$")
+_ADDRESS_RANGE = re.compile(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$")
+_IP_ADDRESS = re.compile(r"(?<!Mail)(?<!mail)Address(es)?$")
+_DOMAIN = re.compile(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$")
+_TIME = re.compile(r"(Date|Time|Timestamp|[a-z]At)$")
+_CERTIFICATE = re.compile(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$")
+
 KINDS_BY_NAME: tuple[tuple[re.Pattern[str], ComparisonKind], ...] = (
-    (
-        re.compile(r"(Arn|ARN|ArnList|Role|Role(Name|ARN|Arn)|InstanceProfile|SecretId)s?$"),
-        ComparisonKind.RESOURCE,
-    ),
-    (re.compile(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|ARN)?$"), ComparisonKind.RESOURCE),
-    (
-        re.compile(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$"),
-        ComparisonKind.RESOURCE,
-    ),
-    (re.compile(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$"), ComparisonKind.RESOURCE),
-    (re.compile(r"(HostedZoneId|Identifiers?)$"), ComparisonKind.RESOURCE),
-    (re.compile(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$"), ComparisonKind.NETWORK),
-    (re.compile(r"(?<!Mail)(?<!mail)Address(es)?$"), ComparisonKind.NETWORK),
-    (
-        re.compile(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$"),
-        ComparisonKind.DNS_NAME,
-    ),
-    (re.compile(r"(Date|Time|Timestamp|[a-z]At)$"), ComparisonKind.INSTANT),
-    (re.compile(r"(Certificate(Body|Chain|Data|Pem|PEM)?|EncodedKey|PublicKey)$"), ComparisonKind.PEM),
+    (_ARN_OR_ROLE, ComparisonKind.RESOURCE),  # .TopicArn
+    (_KMS_KEY, ComparisonKind.RESOURCE),  # .KmsMasterKeyId
+    (_COMPUTE_RESOURCE, ComparisonKind.RESOURCE),  # .JobQueue
+    (_RESOURCE_NAME, ComparisonKind.RESOURCE),  # .FunctionName
+    (_RESOURCE_ID, ComparisonKind.RESOURCE),  # .DBClusterIdentifier
+    (_ADDRESS_RANGE, ComparisonKind.NETWORK),  # .DestinationCidrBlock
+    (_IP_ADDRESS, ComparisonKind.NETWORK),  # .PrivateIpAddress, but not .EmailAddress
+    (_DOMAIN, ComparisonKind.DNS_NAME),  # .AliasTarget.DNSName
+    (_TIME, ComparisonKind.INSTANT),  # .ExpiresAt
+    (_CERTIFICATE, ComparisonKind.PEM),  # .CertificateChain
     (re.compile(r"Thumbprint(s|List)?$"), ComparisonKind.CASELESS),
     (re.compile(r"Schedule\.?Expression$"), ComparisonKind.SCHEDULE),
     (re.compile(r"\.Principal$"), ComparisonKind.PRINCIPAL),
@@ -227,7 +229,7 @@ DEPLOY_INPUT = re.compile(
     r"AssumeRoleRegion|AutoPublish|BlockPublicPolicy|CallAs|FinalSnapshotName|Force(UpdateEnabled)?"
     r"|OperationPreferences|PeerRoleArn|PendingWindowInDays|UpdateMethod|WaitFor\w+|\w+On(Update|\w*Deletion)"
 )
-"""Write-only properties that only control a deployment or deletion, in any type."""
+"""Write-only properties that only control a deployment or deletion, such as `PendingWindowInDays`."""
 
 CREDENTIAL = re.compile(
     r"(Password|AuthToken|OAuthToken|AccessToken|SecretToken|HECToken|AccessKey|ClientSecret|PrivateKey|SharedSecret)$",
@@ -240,7 +242,7 @@ DOCUMENT = re.compile(
     r"|PolicyText|Policies"
     r"|Pattern|Definition|DefinitionString|Body|Schema|J(son|SON))$"
 )
-"""User-authored JSON documents. AWS adds no keys to them and distinguishes 5 from "5"."""
+"""JSON documents, such as `KeyPolicy`. AWS adds no keys to them and distinguishes 5 from "5"."""
 
 EVENT_PATTERN = re.compile(r"(Pattern|FilterPolicy)$")
 """Event and message filters, whose lists are unordered alternatives.
@@ -255,10 +257,12 @@ ENABLED_FLAG = re.compile(r"^(Enabled?|IsEnabled|enabled?)$")
 IP_VERSION = re.compile(r"([Ii][Pp]AddressType|NetworkType|IpDiscovery|IpFamily)$")
 """Fields that select the IP version. They default to IPv4."""
 
-STATUS_FIELDS, DISABLED_VALUES = frozenset({"Status", "State"}), frozenset({"disabled", "off"})
+STATUS_FIELDS = frozenset({"Status", "State"})
+DISABLED_VALUES = frozenset({"disabled", "off"})
 """Status fields, and the values that disable the object containing them."""
 
 RESOURCE_STATUS = re.compile(r"(.*?)(?:Desired)?(?:State|Status)")
+"""`State`, `DesiredState` or `FlowStatus`. The group is what has the status: `Flow`."""
 STOPPED_VALUES = DISABLED_VALUES | {"inactive", "paused", "stopped", "suspended"}
 """Status values of a stopped resource. None of them is a default."""
 

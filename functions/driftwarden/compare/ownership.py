@@ -1,4 +1,9 @@
-"""Exclude from a comparison the live values that other stacks declare."""
+"""Exclude from a comparison the live values that other stacks declare.
+
+Another stack can own three kinds of value: an element of a shared list, such as an ingress rule; a resource
+policy, such as a bucket's; and an account-wide setting, such as API Gateway's logging role. If the owner is
+uncertain, the difference is kept, and its `is_foreign` is unknown.
+"""
 
 from __future__ import annotations
 
@@ -40,20 +45,21 @@ def apply_ownership(
     """
     if differ.context.ignore_undeclared:
         result = replace(result, undeclared=())
-    baseline, own_live = differ.baseline, live
-    for shared in list_shared_properties(differ, (c.path for c in (*result.changes, *result.undeclared))):
+    baseline = differ.baseline
+    own_live = live
+    paths = [change.path for change in (*result.changes, *result.undeclared)]
+    for shared in list_shared_properties(differ, paths):
         baseline, own_live = shared.exclude(baseline, own_live)
     if baseline is not differ.baseline or own_live is not live:
         result = compare_again(baseline, own_live)
-    changes, undeclared = (
-        [change for change in group if not _find_setting_owners(differ, change, live)]
-        for group in (result.changes, result.undeclared)
-    )
+
+    changes = [change for change in result.changes if not _find_setting_owners(differ, change, live)]
+    undeclared = [change for change in result.undeclared if not _find_setting_owners(differ, change, live)]
     undeclared = [change for change in undeclared if not _list_policy_owners(differ, change.live)]
     return replace(
         result,
-        changes=tuple(_annotate(differ, change, own_live, undeclared=False) for change in changes),
-        undeclared=tuple(_annotate(differ, change, own_live, undeclared=True) for change in undeclared),
+        changes=tuple(_set_is_foreign(differ, change, own_live, undeclared=False) for change in changes),
+        undeclared=tuple(_set_is_foreign(differ, change, own_live, undeclared=True) for change in undeclared),
     )
 
 
@@ -63,12 +69,12 @@ def find_duplicate_declarations(differ: ResourceDiffer) -> Iterator[ForeignResou
     # Some physical ids, such as a stage name, are unique only within a parent that is set at creation.
     scope = _TARGET_PROPERTIES | {path[0] for path in differ.root.rules.schema.create_only if len(path) == 1}
     for other in differ.context.other_stacks.find_by_type(record.resource_type):
-        names = scope & record.properties.keys() & other.properties.keys()
-        if _is_account_wide(differ) or (
-            other.physical_id == record.physical_id
-            and all(record.properties[name] == other.properties[name] for name in names)
-        ):
+        if _is_account_wide(differ):
             yield other
+        elif other.physical_id == record.physical_id:
+            names = scope & record.properties.keys() & other.properties.keys()
+            if all(record.properties[name] == other.properties[name] for name in names):
+                yield other
 
 
 def declares_value(differ: ResourceDiffer, other: ResourceState, name: str, values: Properties) -> bool:
@@ -89,23 +95,25 @@ def describe_owners(differ: ResourceDiffer, difference: Difference, live: Proper
     """Return the names of the other stacks that declare the live value of a difference, or ""."""
     if others := _find_setting_owners(differ, difference, live):
         return _format_stacks(other.stack for other in others if isinstance(other, ForeignResource))
-    live = replace_element(differ.record.resource_type, {}, difference.path, difference.live)
-    owners = [
-        ref
-        for shared in list_shared_properties(differ, [difference.path])
-        for ref in shared.list_owners(live)
-    ]
+
+    only_this_value = replace_element(differ.record.resource_type, {}, difference.path, difference.live)
+    owners = []
+    for shared in list_shared_properties(differ, [difference.path]):
+        owners += shared.list_owners(only_this_value)
     return _format_stacks(owners or _list_policy_owners(differ, difference.live))
 
 
 def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Difference:
     """Narrow the ownership of a list to one differing element, and mask another stack's secrets."""
-    for shared in list_shared_properties(differ, [difference.path]) if difference.parent else ():
-        if owners := shared.find_policy_resources(difference.live):
-            if not (answer := shared.check_policy_owners(difference.live)).is_yes:
-                difference = replace(difference, owner_stack=_format_stacks(owners), is_foreign=answer)
-        elif difference.is_foreign.is_unknown and shared.prop.path == difference.path[:-1]:
-            difference = replace(difference, is_foreign=shared.check_value([difference.live]))
+    if difference.parent:
+        for shared in list_shared_properties(differ, [difference.path]):
+            if owners := shared.find_policy_resources(difference.live):
+                answer = shared.check_policy_owners(difference.live)
+                if not answer.is_yes:
+                    difference = replace(difference, owner_stack=_format_stacks(owners), is_foreign=answer)
+            elif difference.is_foreign.is_unknown and shared.prop.path == difference.path[:-1]:
+                difference = replace(difference, is_foreign=shared.check_value([difference.live]))
+
     if difference.owner_stack or difference.is_foreign.is_unknown:
         return replace(difference, hides_values=has_secret_declaration(differ, difference))
     return difference
@@ -116,13 +124,15 @@ def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bo
     owners = _find_policy_resources(differ, difference.live)
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.find_policy_resources(difference.live).values()
-        owners += shared.find_undeployed_owners(difference.live) if difference.is_foreign.is_unknown else ()
+        if difference.is_foreign.is_unknown:
+            owners += shared.find_undeployed_owners(difference.live)
     return any(has_masked(owner.properties) for owner in owners)
 
 
-def _annotate(
+def _set_is_foreign(
     differ: ResourceDiffer, change: Difference, live: Properties, *, undeclared: bool
 ) -> Difference:
+    """Return a remaining difference with the answer to whether another stack may still declare it."""
     context = differ.context
     if undeclared and is_policy(try_parse_json(change.live)):
         if owners := _list_deployed_owners(differ, change.live):
@@ -143,17 +153,16 @@ def _find_setting_owners(differ: ResourceDiffer, change: Difference, live: Prope
 
     The last one to be deployed wins. For example, the CDK can declare a logging role for each REST API.
     """
+    if not _is_account_wide(differ):
+        return []
+
     name = str(change.path[0])
-    others = (
-        iter_declarations(differ.context, differ.record.resource_type) if _is_account_wide(differ) else ()
-    )
-    return [
-        other
-        for other in others
-        if other.is_deployed.is_yes
-        and not is_hidden(other.properties.get(name))
-        and _may_declare_setting(differ, name, live, other)
-    ]
+    owners = []
+    for other in iter_declarations(differ.context, differ.record.resource_type):
+        is_certain = other.is_deployed.is_yes and not is_hidden(other.properties.get(name))
+        if is_certain and _may_declare_setting(differ, name, live, other):
+            owners.append(other)
+    return owners
 
 
 def _may_declare_setting(differ: ResourceDiffer, name: str, live: Properties, other: ResourceState) -> bool:

@@ -13,7 +13,13 @@ T = TypeVar("T")
 
 
 class PathIndex(Generic[T]):
-    """Finds the items of a resource that are at, around or inside a path, without searching all of them."""
+    """Finds the items of a resource that are at, above or below a path, without searching all of them.
+
+    A search for `Environment.Variables` finds the items at `Environment` and at each variable too.
+
+    Args:
+        items: The logical id, the path and the item, for each item.
+    """
 
     def __init__(self, items: Iterable[tuple[str, Path, T]]) -> None:
         self._at: dict[Path, list[T]] = defaultdict(list)
@@ -34,6 +40,11 @@ class PathIndex(Generic[T]):
 def _iter_aliases(resource_type: str, path: Path) -> Iterator[Path]:
     """Yield the property or child collection that has the same content as the one that `path` is in."""
     parent = find_parent_type(resource_type)
-    for collection in parent.children if parent and path else ():
-        if collection.unless_reported and path[0] in (names := (collection.name, collection.unless_reported)):
+    if not parent or not path:
+        return
+    for collection in parent.children:
+        if not collection.unless_reported:
+            continue
+        names = (collection.name, collection.unless_reported)
+        if path[0] in names:
             yield from ((name,) for name in names if name != path[0])

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from driftwarden.compare.context import ComparisonContext
 
-OAI = "AWS::CloudFront::CloudFrontOriginAccessIdentity"
-OAI_ARN = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity "
-ID_ATTRIBUTES = {"AWS::IAM::Role": "RoleId", "AWS::IAM::User": "UserId", OAI: "S3CanonicalUserId"}
+ORIGIN_IDENTITY_TYPE = "AWS::CloudFront::CloudFrontOriginAccessIdentity"
+ORIGIN_IDENTITY_ARN_PREFIX = "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity "
+ID_ATTRIBUTES = {
+    "AWS::IAM::Role": "RoleId",
+    "AWS::IAM::User": "UserId",
+    ORIGIN_IDENTITY_TYPE: "S3CanonicalUserId",
+}
 
 
 def get_principal_aliases(context: ComparisonContext) -> dict[str, str]:
@@ -18,7 +22,9 @@ def get_principal_aliases(context: ComparisonContext) -> dict[str, str]:
     aliases = {}
     for record in context.find_by_type(*ID_ATTRIBUTES):
         alias = record.attributes.get(ID_ATTRIBUTES[record.resource_type])
-        arn = OAI_ARN + record.physical_id if record.resource_type == OAI else record.attributes.get("Arn")
+        arn = record.attributes.get("Arn")
+        if record.resource_type == ORIGIN_IDENTITY_TYPE:
+            arn = ORIGIN_IDENTITY_ARN_PREFIX + record.physical_id
         if isinstance(alias, str) and isinstance(arn, str):
             aliases[alias] = arn
     return aliases

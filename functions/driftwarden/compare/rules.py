@@ -1,4 +1,8 @@
-"""Comparison rules per resource type and property, from the registry schema and the type's declaration."""
+"""Look up the comparison rules of one property.
+
+Start at a type's root, and descend as the value does. For example, the rules for the name of an inline policy
+are `get_root_context("AWS::IAM::Role").get_child("Policies").element.get_child("PolicyName")`.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,8 @@ class PropertyContext:
     def _build_child(self, name: str) -> PropertyContext:
         in_schema = name in self.shape.properties
         free_map = self.shape.is_map and not in_schema
-        pattern = (*self.pattern, WILDCARD if free_map else name)
+        step = WILDCARD if free_map else name
+        pattern = (*self.pattern, step)
         has_fixed_fields = not self.pattern or (bool(self.shape.properties) and not self.closed)
         is_declared = pattern in self.rules.declarations or pattern[0] in self.rules.defined_children
         is_unknown = has_fixed_fields and not (in_schema or free_map or is_declared)
@@ -77,7 +82,9 @@ class PropertyContext:
         if not self.path and name in self.rules.defined_children:
             return replace(child, closed=True, matcher=True)
         user_authored = child.is_document and name_rules.DOCUMENT.search(name)
-        return child.content if user_authored or child.has_substitutions else child
+        if user_authored or child.has_substitutions:
+            return child.content
+        return child
 
     @property
     def content(self) -> PropertyContext:
@@ -91,7 +98,9 @@ class PropertyContext:
         schema_names = self.shape.properties
         if name in schema_names:
             alias = name_rules.FIELD_ALIASES.get(name, name)
-            return alias if alias in schema_names else name
+            if alias in schema_names:
+                return alias
+            return name
         return next((other for other in schema_names if other.lower() == name.lower()), name)
 
     @cached_property
@@ -127,7 +136,9 @@ class PropertyContext:
     @property
     def list_name(self) -> str:
         """The list's name, skipping CloudFront's `Items` wrapper (`AllowedMethods.Items`)."""
-        return self.pattern[-2] if self.name == "Items" and len(self.pattern) > 1 else self.name
+        if self.name == "Items" and len(self.pattern) > 1:
+            return self.pattern[-2]
+        return self.name
 
     @cached_property
     def is_header_list(self) -> bool:
@@ -146,9 +157,12 @@ class PropertyContext:
     @property
     def is_filter_map_entry(self) -> bool:
         """Whether this is a value in a filter or tag map, such as `CostFilters`."""
-        ordered = not self.free and name_rules.POSSIBLY_ORDERED_LIST.search(self.name) is not None
-        parent_names = map(str, () if self.literal or ordered else self.path[-2:-1])
-        return any(name_rules.FILTER.search(name) or is_tag_property(name) for name in parent_names)
+        if self.literal or len(self.path) <= 1:
+            return False
+        if not self.free and name_rules.POSSIBLY_ORDERED_LIST.search(self.name):
+            return False
+        parent_name = str(self.path[-2])
+        return bool(name_rules.FILTER.search(parent_name)) or is_tag_property(parent_name)
 
     @cached_property
     def is_resource_tags(self) -> bool:
@@ -179,12 +193,12 @@ class PropertyContext:
             return self.declared_kind
         if self.free or self.opaque:
             return None
-        by_schema = (
-            ComparisonKind.RESOURCE
-            if self.shape.is_resource_reference
-            else name_rules.KINDS_BY_FORMAT.get(self.shape.format)
-        )
-        return by_schema or _infer_kind(".".join(step for step in ("", *self.pattern) if step != WILDCARD))
+        if self.shape.is_resource_reference:
+            return ComparisonKind.RESOURCE
+        if self.shape.format in name_rules.KINDS_BY_FORMAT:
+            return name_rules.KINDS_BY_FORMAT[self.shape.format]
+        dotted_path = "".join(f".{step}" for step in self.pattern if step != WILDCARD)
+        return _infer_kind(dotted_path)
 
     @property
     def is_list(self) -> bool:
@@ -209,20 +223,33 @@ class PropertyContext:
     @cached_property
     def case_insensitive(self) -> bool:
         """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
+        if self.free:
+            return False
         is_header = self.pattern[-2:] in name_rules.HEADER_NAMES
-        return not self.free and (self.shape.case_insensitive or is_header or self._lower_cased)
+        return self.shape.case_insensitive or is_header or self._lower_cased
 
     @property
     def _lower_cased(self) -> bool:
         """Whether this is an identifier or time window that a database service stores in lowercase."""
-        patterns = name_rules.DATABASE_NAME, name_rules.WINDOW
-        is_database = self.rules.schema.name.split("::")[1:2] in name_rules.LOWER_CASING_SERVICES
-        return is_database and any(pattern.search(self.name) for pattern in patterns)
+        _, _, service_and_type = self.rules.schema.name.partition("::")
+        service, _, _ = service_and_type.partition("::")
+        if service not in name_rules.LOWER_CASING_SERVICES:
+            return False
+        return bool(name_rules.DATABASE_NAME.search(self.name) or name_rules.WINDOW.search(self.name))
 
     @cached_property
     def read_only(self) -> bool:
         """Whether this property or an ancestor is read-only."""
         return is_within(self.pattern, self.rules.schema.read_only)
+
+    @cached_property
+    def is_written_by_aws(self) -> bool:
+        """Whether AWS sets this value itself, as it does `Arn` or `LastModifiedTime`."""
+        if self.read_only:
+            return True
+        if self.pattern in self.rules.service_written and self.pattern not in self.rules.controlled_by:
+            return True
+        return self.name in name_rules.AWS_MANAGED_FIELDS and not self.free
 
     @cached_property
     def is_unread(self) -> bool:
@@ -261,14 +288,24 @@ class PropertyContext:
         """
         declared = self.declaration
         if callable(declared.default):
-            return ABSENT if parent is None else declared.default(parent)
+            if parent is None:
+                return ABSENT
+            return declared.default(parent)
         if declared.initial_value is not ABSENT and resource is not None:
             initial = declared.initial_value
-            return initial(resource) if callable(initial) else initial
+            if not callable(initial):
+                return initial
+            return initial(resource)
         if declared.has_default:
             return declared.default
-        from_schema = () if self.free else (self.shape.documented_default, self.shape.default)
-        return next((value for value in from_schema if value is not None), ABSENT)
+
+        if self.free:
+            return ABSENT
+        if self.shape.documented_default is not None:
+            return self.shape.documented_default
+        if self.shape.default is not None:
+            return self.shape.default
+        return ABSENT
 
     def is_default(
         self, value: Any, parent: Properties | None = None, resource: Properties | None = None
@@ -296,7 +333,10 @@ class PropertyContext:
 
 @cache
 def _infer_kind(dotted: str) -> ComparisonKind | None:
-    return next((kind for pattern, kind in name_rules.KINDS_BY_NAME if pattern.search(dotted)), None)
+    for pattern, kind in name_rules.KINDS_BY_NAME:
+        if pattern.search(dotted):
+            return kind
+    return None
 
 
 @cache
@@ -309,3 +349,14 @@ def get_root_context(type_name: str, *, by_service: bool = False) -> PropertyCon
 def get_record_context(record: ResourceState) -> PropertyContext:
     """Return the root context for the API through which a resource is read."""
     return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
+
+
+def to_pattern(path: Path) -> SchemaPath:
+    """Replace the list indexes of a path: `Rules.0.Id` becomes `Rules.*.Id`."""
+    pattern = []
+    for step in path:
+        if isinstance(step, int):
+            pattern.append(WILDCARD)
+        else:
+            pattern.append(step)
+    return tuple(pattern)

@@ -1,4 +1,8 @@
-"""Expect the property values that the stack's custom resources set with SDK calls."""
+"""Expect the property values that the stack's custom resources set with SDK calls.
+
+For example, a CDK `AwsCustomResource` calls `PutRetentionPolicy` with 30 days on a log group of the stack.
+A live `RetentionInDays` of 30 is then no drift.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +32,11 @@ from driftwarden.resources.spec.types import CustomWrite, Prop, Write, as_is
 _READ_OR_REMOVAL: Final = re.compile(
     r"(?:admin|batch)?(?:get|list|describe|delete|remove|untag|detach|revoke|dis)"
 )
+"""The start of a lowercase operation name that sets no value, such as `admingetuser` or `disablerule`."""
 _ADDITION: Final = re.compile(r"add|associate|attach|register")
 _UPDATE: Final = re.compile(r"put|set|update|modify")
+_PLACEHOLDER: Final = re.compile(r"\{\{|\*\*\*|PHYSICAL:RESOURCEID:")
+"""The start of `{{resolve:...}}`, a mask, or the CDK's placeholder for a custom resource's own id."""
 
 
 def apply_sdk_calls(
@@ -44,10 +51,12 @@ def apply_sdk_calls(
     if not calls:
         return baseline
     differ = ResourceDiffer.from_record(record, baseline, context)
-    updated, explained = baseline, set()
+    updated = baseline
+    explained = set()
     for call in calls:
         for path, value in (*_map_by_write(call, record), *_map_by_name(call, differ.root)):
-            prop, actual = differ.root.get_descendant(path), get_value(live, path)
+            prop = differ.root.get_descendant(path)
+            actual = get_value(live, path)
             if path in explained or prop.create_only:
                 continue
             if _produces(differ, prop, value, actual):
@@ -62,11 +71,17 @@ def apply_sdk_calls(
 
 def _map_additions(call: SdkCall, root: PropertyContext) -> Iterator[tuple[str, list[Any]]]:
     """Yield the elements that a call adds to a list property, such as its `VPC` to `VPCs`."""
-    for field, value in call.request.items() if _ADDITION.match(call.operation) else ():
-        names = [field.lower() + suffix for suffix in ("", "s", "list")]
-        for prop in (root.get_child(name) for name in root.shape.properties if name.lower() in names):
-            if not (prop.is_resource_tags or prop.pattern in prop.rules.owned_by or is_deeply_empty(value)):
-                yield prop.name, list_or_empty(value) or [value]
+    if not _ADDITION.match(call.operation):
+        return
+    for field, value in call.request.items():
+        list_names = [field.lower() + suffix for suffix in ("", "s", "list")]
+        for name in root.shape.properties:
+            if name.lower() not in list_names:
+                continue
+            prop = root.get_child(name)
+            if prop.is_resource_tags or prop.pattern in prop.rules.owned_by or is_deeply_empty(value):
+                continue
+            yield prop.name, list_or_empty(value) or [value]
 
 
 def _add_elements(
@@ -74,7 +89,8 @@ def _add_elements(
 ) -> Properties:
     """Return the baseline with those live elements of a list that a call sent."""
     prop = differ.root.get_child(name).element
-    expected, actual = list_or_empty(baseline.get(name)), list_or_empty(live.get(name))
+    expected = list_or_empty(baseline.get(name))
+    actual = list_or_empty(live.get(name))
     added = [
         item
         for item in actual
@@ -82,9 +98,9 @@ def _add_elements(
         and not any(differ.matches_template(prop, value, item) for value in expected)
     ]
     # The other elements of an undeclared list may be defaults.
-    return (
-        {**baseline, name: expected + added} if added and (name in baseline or added == actual) else baseline
-    )
+    if added and (name in baseline or added == actual):
+        return {**baseline, name: expected + added}
+    return baseline
 
 
 def updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:
@@ -92,59 +108,76 @@ def updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:
     if call.region not in ("", region):
         return False
     # The SDKs and CloudFormation name services differently, as in CloudWatchLogs and Logs.
-    spec, service = (
-        get_declaration(record.resource_type),
-        _simplify(call.service.removeprefix("@aws-sdk/client-")),
-    )
-    names = filter(
-        None, map(_simplify, (*record.resource_type.split("::")[1:2], spec.service if spec else ""))
-    )
-    if not any(name in service or service in name for name in names):
+    spec = get_declaration(record.resource_type)
+    service = _normalize_service(call.service.removeprefix("@aws-sdk/client-"))
+    service_names = record.resource_type.split("::")[1:2]
+    if spec:
+        service_names.append(spec.service)
+    if not any(name in service or service in name for name in map(_normalize_service, service_names) if name):
         return False
+
     values = (item for value in call.request.values() for item in list_or_empty(value) or [value])
     targets = {parse_resource_name(item) for item in values if isinstance(item, str)}
     return targets.issuperset(map(parse_resource_name, record.physical_id.split("|")))
 
 
-def _simplify(name: str) -> str:
+def _normalize_service(name: str) -> str:
     return name.replace("-", "").lower()
 
 
 def _map_by_write(call: SdkCall, record: ResourceState) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yield (path, possible value) for the properties that a revert would write with the same operation."""
     for name, prop in get_declared_properties(record.resource_type).items():
-        writes = (
-            item
-            for write in prop.writes
-            for item in (write.calls if isinstance(write, CustomWrite) else [write])
-        )
-        for write in (*writes, prop.remove):
-            if isinstance(write, Write) and write.operation.lower() == call.operation and "*" not in name:
-                sent = get_path(get_path(call.request, write.request_path), prop.request_path or name)
-                values = (
-                    [prop.empty]
-                    if call.operation.startswith("delete")
-                    else _convert(prop, sent, call.request)
-                )
-                yield from ((tuple(name.split(".")), value) for value in values)
+        if "*" in name:
+            continue
+        for write in _iter_writes(prop):
+            if write.operation.lower() != call.operation:
+                continue
+            path = tuple(name.split("."))
+            if call.operation.startswith("delete"):
+                yield path, prop.empty
+                continue
+
+            parameters = get_path(call.request, write.request_path)
+            sent = get_path(parameters, prop.request_path or name)
+            for value in _convert(prop, sent, call.request):
+                yield path, value
+
+
+def _iter_writes(prop: Prop) -> Iterator[Write]:
+    """Yield the API calls that set or remove a property."""
+    for write in prop.writes:
+        if isinstance(write, CustomWrite):
+            yield from (call for call in write.calls if isinstance(call, Write))
+        elif isinstance(write, Write):
+            yield write
+    if isinstance(prop.remove, Write):
+        yield prop.remove
 
 
 def _convert(prop: Prop, sent: Any, request: Mapping[str, Any]) -> list[Any]:
     """Convert the parts of a request as the reader would, because requests and responses share shapes."""
-    convert = prop.serialize if isinstance(prop.serialize, Converter) else prop.convert
-    parts = (
-        []
-        if convert is as_is
-        else [part for _, part in _iter_fields(request) if isinstance(part, Mapping | list)]
-    )
+    convert = prop.convert
+    if isinstance(prop.serialize, Converter):
+        convert = prop.serialize
+
+    if sent is not ABSENT:
+        parts = [sent]
+    elif convert is as_is:
+        return []
+    else:
+        # The value is not where a revert would put it, so try each structure of the request.
+        parts = [part for _, part in _iter_fields(request) if isinstance(part, Mapping | list)]
+
     values = []
-    for part in parts if sent is ABSENT else [sent]:
+    for part in parts:
         with suppress(AttributeError, LookupError, TypeError, ValueError):  # It has another shape.
             values.append(convert(part))
     return [value for value in values if sent is not ABSENT or not is_deeply_empty(value)]
 
 
 def _map_by_name(call: SdkCall, root: PropertyContext) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield (path, possible value) for each parameter that has the name of a top-level property."""
     names = {name.lower(): name for name in root.shape.properties}
     attribute = str(call.request.get("AttributeName")), call.request.get("AttributeValue")
     for field, value in (*_iter_fields(call.request), attribute):
@@ -178,5 +211,5 @@ def _produces(differ: ResourceDiffer, prop: PropertyContext, value: Any, actual:
 
 def _sets_policy(call: SdkCall, value: Any) -> bool:
     """Match an update with a policy that contains no reference, mask or unknown value."""
-    is_literal = not re.search(r"\{\{|\*\*\*|PHYSICAL:RESOURCEID:", str(value))
+    is_literal = not _PLACEHOLDER.search(str(value))
     return bool(_UPDATE.match(call.operation)) and is_literal and is_policy(try_parse_json(value))

@@ -1,4 +1,8 @@
-"""Split the difference of a list or an undeclared map into one difference per element."""
+"""Split the difference of a list or an undeclared map into one difference per element.
+
+For example, one difference at `Tags` becomes a modified `Tags.team` and an added `Tags.owner`. Each can then
+be accepted or reverted alone.
+"""
 
 from __future__ import annotations
 
@@ -47,35 +51,47 @@ def find_differences(
     differ = ResourceDiffer.from_record(record, baseline, context)
     found = [add_element_owner(differ, item) for item in _split_all(differ, live, result)]
     if include_foreign and result.within_stack:
-        paths = [item.path for item in found]
-        for item in _split_all(differ, live, result.within_stack):
-            is_skipped = overlaps(item.path, paths) or (
-                context.ignore_undeclared and item.kind is Kind.UNDECLARED
-            )
-            if not is_skipped and (owners := describe_owners(differ, item, live)):
-                found.append(
-                    replace(
-                        item,
-                        hides_values=has_secret_declaration(differ, item),
-                        suppression=Suppression(kind=SuppressionKind.OTHER_STACK, by=f"stack {owners}"),
-                    )
-                )
-    # An element's `parent` holds the whole list, including the elements with a secret.
-    secret_lists = {
-        item.parent.path for item in found if item.parent and item.hides_values and not item.suppression
-    }
-    return [
-        replace(item, parent=replace(item.parent, hides_values=True))
-        if item.parent and item.parent.path in secret_lists
-        else item
-        for item in found
-    ]
+        reported = [item.path for item in found]
+        found += _iter_foreign(differ, live, result.within_stack, reported)
+    return _hide_secret_parents(found)
+
+
+def _iter_foreign(
+    differ: ResourceDiffer, live: Properties, within_stack: ComparisonResult, reported: list[Path]
+) -> Iterator[Difference]:
+    """Yield the values that other stacks declare, as suppressed differences."""
+    for item in _split_all(differ, live, within_stack):
+        if overlaps(item.path, reported):
+            continue
+        if differ.context.ignore_undeclared and item.kind is Kind.UNDECLARED:
+            continue
+        if owners := describe_owners(differ, item, live):
+            suppression = Suppression(kind=SuppressionKind.OTHER_STACK, by=f"stack {owners}")
+            yield replace(item, hides_values=has_secret_declaration(differ, item), suppression=suppression)
+
+
+def _hide_secret_parents(differences: list[Difference]) -> list[Difference]:
+    """Hide each list that has a secret element, because the `parent` of every element holds all of them."""
+    secret_lists = set()
+    for item in differences:
+        if item.parent and item.hides_values and not item.suppression:
+            secret_lists.add(item.parent.path)
+
+    result = []
+    for item in differences:
+        if item.parent and item.parent.path in secret_lists:
+            result.append(replace(item, parent=replace(item.parent, hides_values=True)))
+        else:
+            result.append(item)
+    return result
 
 
 def _split_all(differ: ResourceDiffer, live: Properties, result: ComparisonResult) -> list[Difference]:
     found: dict[Path, Difference] = {}
-    for whole in (*result.changes, *(replace(item, kind=Kind.UNDECLARED) for item in result.undeclared)):
-        for difference in list(_Splitter(differ, live, whole).split()) or [whole]:
+    undeclared = [replace(item, kind=Kind.UNDECLARED) for item in result.undeclared]
+    for whole in (*result.changes, *undeclared):
+        elements = list(_Splitter(differ, live, whole).split())
+        for difference in elements or [whole]:
             found.setdefault(difference.path, difference)
     return list(found.values())
 
@@ -87,24 +103,33 @@ class _Splitter:
     """
 
     def __init__(self, differ: ResourceDiffer, live: Properties, whole: Difference) -> None:
-        self._differ = differ if whole.path[0] in differ.baseline else differ.template_differ
+        self._differ = differ
+        if whole.path[0] not in differ.baseline:
+            self._differ = differ.template_differ
         self._finder = UndeclaredFinder(differ, live)
         self._prop = differ.root.get_descendant(whole.path)
         self._whole = whole
 
     def split(self) -> Iterator[Difference]:
         whole = self._whole
-        if whole.expected is ABSENT and (entries := _index_map(self._prop, whole.live)):
-            yield from (replace(whole, path=path, live=item, parent=whole) for path, item in entries.items())
-            return
+        if whole.expected is ABSENT:
+            entries = _index_map(self._prop, whole.live)
+            if entries:
+                for path, item in entries.items():
+                    yield replace(whole, path=path, live=item, parent=whole)
+                return
+
         expected, live = (index_elements(self._prop, side) for side in (whole.expected, whole.live))
         if expected is None or live is None or not self._drop_equivalent(expected, live):
             return
         extra = [item for key, item in live.items() if key not in expected]
         unowned = self._differ.remove_sibling_values(self._prop, [], extra)
         for key in expected | live:
-            before, after = expected.get(key, ABSENT), live.get(key, ABSENT)
+            before = expected.get(key, ABSENT)
+            after = live.get(key, ABSENT)
             if kind := self._get_kind(key, before, after, unowned):
+                # Only an added element can belong to another stack.
+                is_foreign = whole.is_foreign if before is ABSENT else NO
                 yield replace(
                     whole,
                     path=(*whole.path, key),
@@ -112,7 +137,7 @@ class _Splitter:
                     live=after,
                     kind=kind,
                     parent=whole,
-                    is_foreign=whole.is_foreign if before is ABSENT else NO,
+                    is_foreign=is_foreign,
                 )
 
     def _drop_equivalent(self, expected: dict[str, Any], live: dict[str, Any]) -> bool:
@@ -123,43 +148,59 @@ class _Splitter:
         def matches(old: str, new: str) -> bool:
             return self._differ.is_equivalent(self._prop.element, expected[old], live[new])
 
-        missing, extra = [k for k in expected if k not in live], [k for k in live if k not in expected]
-        if any("***" in old and sum(matches(old, new) for new in extra) != 1 for old in missing):
-            return False
+        missing = [key for key in expected if key not in live]
+        extra = [key for key in live if key not in expected]
+        for old in missing:
+            if "***" in old and sum(matches(old, new) for new in extra) != 1:
+                return False
+
         still_missing, still_extra = find_unmatched(missing, extra, matches)
         for key in {*missing, *extra} - {*still_missing, *still_extra}:
-            del (expected if key in expected else live)[key]
+            if key in expected:
+                del expected[key]
+            else:
+                del live[key]
         return True
 
     def _get_kind(self, key: str, before: Any, after: Any, unowned: list[Any]) -> Kind | None:
         """Return the kind of an element's difference, or None if it is expected."""
-        differ, prop, whole = self._differ, self._prop, self._whole
+        differ = self._differ
+        prop = self._prop
+        whole = self._whole
         if before == after or differ.values.has_no_user_tags(prop, {key: ""}):
             return None
         if before is ABSENT:
             return self._get_extra_kind(after, unowned)
-        old, new = _wrap(whole.expected, key, before), _wrap(whole.live, key, after)
+        old = _wrap(whole.expected, key, before)
+        new = _wrap(whole.live, key, after)
         if not differ.is_equivalent(prop, old, new):
             return Kind.MODIFIED
-        return (
-            Kind.UNDECLARED if not differ.observed and any(self._finder.find_inside(prop, old, new)) else None
-        )
+        if not differ.observed and any(self._finder.find_inside(prop, old, new)):
+            return Kind.UNDECLARED
+        return None
 
     def _get_extra_kind(self, element: Any, unowned: list[Any]) -> Kind | None:
-        differ, prop, whole = self._differ, self._prop, self._whole
+        """Return the kind of an element that is only live. `unowned` are those that no sibling declares."""
+        differ = self._differ
+        prop = self._prop
+        whole = self._whole
         if prop.is_resource_tags:
             return whole.kind
         if prop.declared_kind is ComparisonKind.ATTRIBUTES:
             if not differ.is_equivalent(prop, [], [element]):
                 return whole.kind
             is_changed = not differ.observed and self._finder.has_changed_option(prop, [element])
-            return Kind.UNDECLARED if is_changed else None
-        defaults = (
-            list_or_empty(prop.get_default(resource=self._finder.live)) if whole.expected is ABSENT else []
-        )
-        if any(differ.matches_template(prop.element, default, element) for default in defaults):
+            if not is_changed:
+                return None
+            return Kind.UNDECLARED
+
+        if whole.expected is ABSENT:
+            defaults = list_or_empty(prop.get_default(resource=self._finder.live))
+            if any(differ.matches_template(prop.element, default, element) for default in defaults):
+                return None
+        if element not in unowned:
             return None
-        return whole.kind if element in unowned else None
+        return whole.kind
 
 
 def _index_map(prop: PropertyContext, value: Any) -> dict[Path, Any]:
@@ -181,4 +222,6 @@ def _wrap(collection: Any, key: str, element: Any) -> Any:
     """Return a collection of the same format that contains only `element`."""
     if element is ABSENT:
         return []
-    return {key: element} if isinstance(collection, Mapping) else [element]
+    if isinstance(collection, Mapping):
+        return {key: element}
+    return [element]

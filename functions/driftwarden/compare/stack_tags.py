@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES, normalize_tags
+from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES, NormalizedTags, normalize_tags
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, Properties, ResourceState
@@ -29,13 +29,17 @@ def add_live_stack_tags(record: ResourceState, live: Properties) -> Properties:
 
 def list_live_stack_tags(record: ResourceState, live: Properties) -> set[tuple[str, str]]:
     """Return (top-level property, key) for each stack tag that the live resource has."""
+    if not record.stack_tags:
+        return set()
+
     root = get_root_context(record.resource_type)
-    return {
-        (name, key)
-        for name, value in (live.items() if record.stack_tags else ())
-        if root.get_child(name).is_resource_tags
-        for key in record.stack_tags.keys() & (normalize_tags(value) or ())
-    }
+    found = set()
+    for name, value in live.items():
+        if root.get_child(name).is_resource_tags:
+            live_tags = normalize_tags(value) or {}
+            for key in record.stack_tags.keys() & live_tags:
+                found.add((name, key))
+    return found
 
 
 def add_stack_tags(record: ResourceState, tags: Iterable[tuple[str, str]]) -> Properties:
@@ -43,12 +47,16 @@ def add_stack_tags(record: ResourceState, tags: Iterable[tuple[str, str]]) -> Pr
     properties = dict(record.properties)
     for name, key in tags:
         is_list = "array" in get_root_context(record.resource_type).get_child(name).shape.json_types
-        sample = [{"Key": key}] if is_list else {key: ""}
+        # This stands for the live tags, which supply only the key and the format.
+        sample: Any = {key: ""}
+        if is_list:
+            sample = [{"Key": key}]
         properties[name] = _merge_tags(properties.get(name, ABSENT), sample, record.stack_tags)
     return properties
 
 
 def _merge(prop: PropertyContext, declared: Any, live: Any, stack_tags: Mapping[str, str]) -> Any:
+    """Return a declared value with the stack's tags added to each tag collection in it."""
     if prop.path and prop.is_resource_tags:
         return _merge_tags(declared, live, stack_tags)
     if isinstance(declared, Mapping) and isinstance(live, Mapping):
@@ -72,32 +80,51 @@ def _merge_specifications(
     prop: PropertyContext, declared: Any, live: list[Any], stack_tags: Mapping[str, str]
 ) -> Any:
     """EC2 has one element for each kind of resource. CloudFormation adds it if the template has none."""
-    tagged = {get_value(item, ("ResourceType",)): item for item in live}
-    own = [
-        _merge(prop, item, tagged.pop(get_value(item, ("ResourceType",)), ABSENT), stack_tags)
-        for item in list_or_empty(declared)
-    ]
-    added = (_merge(prop, {"ResourceType": kind}, item, stack_tags) for kind, item in tagged.items())
-    is_list = declared is ABSENT or isinstance(declared, list)
-    return (is_list and [*own, *(item for item in added if "Tags" in item)]) or declared
+    live_by_kind = {get_value(item, ("ResourceType",)): item for item in live}
+    if declared is not ABSENT and not isinstance(declared, list):
+        return declared
+
+    merged = []
+    for item in list_or_empty(declared):
+        kind = get_value(item, ("ResourceType",))
+        merged.append(_merge(prop, item, live_by_kind.pop(kind, ABSENT), stack_tags))
+    for kind, live_item in live_by_kind.items():
+        added = _merge(prop, {"ResourceType": kind}, live_item, stack_tags)
+        if "Tags" in added:
+            merged.append(added)
+    return merged or declared
 
 
 def _merge_tags(declared: Any, live: Any, stack_tags: Mapping[str, str]) -> Any:
-    declared_tags, live_tags = {} if declared is ABSENT else normalize_tags(declared), normalize_tags(live)
+    """Add the live stack tags to one collection, in its declared format or else in the live one."""
+    declared_tags: NormalizedTags | None = {}
+    if declared is not ABSENT:
+        declared_tags = normalize_tags(declared)
+    live_tags = normalize_tags(live)
     if declared_tags is None or not live_tags:
         return declared
     restored = restore_text(stack_tags, {key: value for key, (value, _) in live_tags.items()})
     added = {key: value for key, value in restored.items() if key in live_tags and key not in declared_tags}
     if not added:
         return declared
-    if isinstance(declared if declared_tags else live, Mapping):
-        return {**(declared if declared_tags else {}), **added}
-    # A copy of the live element keeps fields such as PropagateAtLaunch.
-    elements = live if isinstance(live, list) else [{"Key": key} for key in live]
-    copies = (
-        {**item, value: added[item[key]]}
-        for item in filter(None, elements)
-        for key, value in TAG_FIELD_NAMES
-        if item.get(key) in added
-    )
-    return [*(declared if declared_tags else ()), *copies]
+
+    if not declared_tags:
+        if isinstance(live, Mapping):
+            return added
+        return _build_elements(added, live)
+    if isinstance(declared, Mapping):
+        return {**declared, **added}
+    return [*declared, *_build_elements(added, live)]
+
+
+def _build_elements(tags: Mapping[str, str], live: Any) -> list[dict[str, Any]]:
+    """Return tags as list elements. A copy of the live element keeps fields such as `PropagateAtLaunch`."""
+    if not isinstance(live, list):
+        live = [{"Key": key} for key in live]
+
+    elements = []
+    for item in filter(None, live):
+        for key_field, value_field in TAG_FIELD_NAMES:
+            if item.get(key_field) in tags:
+                elements.append({**item, value_field: tags[item[key_field]]})
+    return elements

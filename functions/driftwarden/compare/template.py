@@ -11,6 +11,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.property_paths import get_value, map_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.spec.siblings import list_or_empty
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,14 +37,19 @@ class TemplateView:
         match is still ambiguous, the view is empty.
         """
         declared = self.get_value(prop)
-        candidates = [
-            position
-            for position, item in enumerate(declared if isinstance(declared, list) else ())
-            if (shared_fields := _keep_observed_fields(observed, item))
-            and matches(mark_unknown_values(shared_fields))
-        ]
-        position = index if index in candidates else candidates[0] if len(candidates) == 1 else None
-        return TemplateView(ABSENT if position is None else declared[position], len(prop.path))
+        candidates = []
+        for position, item in enumerate(list_or_empty(declared)):
+            shared_fields = _keep_observed_fields(observed, item)
+            if shared_fields and matches(mark_unknown_values(shared_fields)):
+                candidates.append(position)
+
+        if index in candidates:
+            element = declared[index]
+        elif len(candidates) == 1:
+            element = declared[candidates[0]]
+        else:
+            element = ABSENT
+        return TemplateView(element, len(prop.path))
 
 
 def _keep_observed_fields(observed: Any, declared: Any) -> Any:
@@ -62,9 +68,11 @@ def is_declared(declared: Any, pattern: SchemaPath) -> bool:
     """Return whether the template declares any value at a schema path."""
     if not pattern or declared is ABSENT:
         return declared is not ABSENT
-    if pattern[0] == WILDCARD and isinstance(declared, Mapping | list):
-        items = declared.values() if isinstance(declared, Mapping) else declared
-        return any(is_declared(item, pattern[1:]) for item in items)
+    if pattern[0] == WILDCARD:
+        if isinstance(declared, Mapping):
+            return any(is_declared(item, pattern[1:]) for item in declared.values())
+        if isinstance(declared, list):
+            return any(is_declared(item, pattern[1:]) for item in declared)
     return is_declared(get_value(declared, pattern[:1]), pattern[1:])
 
 
@@ -74,5 +82,8 @@ def mark_unknown_values(declared: Any) -> Any:
 
 
 def _mark_unknown(leaf: Any) -> Any:
-    hidden = isinstance(leaf, str) and ("{{resolve:" in leaf or leaf == "***" or UNKNOWN_PREFIX in leaf)
-    return UNKNOWN if hidden else leaf
+    if not isinstance(leaf, str):
+        return leaf
+    if "{{resolve:" in leaf or leaf == "***" or UNKNOWN_PREFIX in leaf:
+        return UNKNOWN
+    return leaf

@@ -1,4 +1,8 @@
-"""Find the paths at which captured or live properties contradict the template."""
+"""Find the paths at which captured or live properties contradict the template.
+
+cdkd captures a resource's properties after each deploy, including earlier edits. If the template says 1, and
+both the capture and AWS say 9, only a comparison of all three finds the edit.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +38,22 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
     """
     spec = get_declaration(record.resource_type)
     alternates = get_root_context(record.resource_type).rules.alternates
-    aligned = dict(spec.implied) if spec else {}
+    aligned: dict[str, Any] = {}
+    if spec:
+        aligned.update(spec.implied)
+
     for declared_name, value in template.items():
-        name, alternate = declared_name, alternates.get(declared_name, "")
+        name = declared_name
+        alternate = alternates.get(declared_name, "")
         if name not in capture and isinstance(capture.get(alternate), Mapping):
             name = alternate
-        aligned[name] = try_parse_json(value) if isinstance(capture.get(name), Mapping) else value
-        convert = spec.to_capture_format.get(name) if spec and record.provisioned_by != "cc-api" else None
+        aligned[name] = value
+        if isinstance(capture.get(name), Mapping):
+            aligned[name] = try_parse_json(value)
+
+        if not spec or record.provisioned_by == "cc-api":
+            continue
+        convert = spec.to_capture_format.get(name)
         if convert and isinstance(aligned[name], Mapping | list) and name in capture:
             aligned[name] = convert(aligned[name], capture[name])
     return aligned
@@ -66,21 +79,20 @@ def find_contradictions(
         return []
     # Undeclared attachments and policies are left out, so that no other stack is loaded to explain them.
     shared = {pattern[0] for pattern in get_type_rules(record.resource_type).owned_by}
-    relevant = {
-        name: value
-        for name, value in actual.items()
-        if name in template or not (name in shared or is_policy(try_parse_json(value)))
-    }
+    relevant = {}
+    for name, value in actual.items():
+        if name in template or not (name in shared or is_policy(try_parse_json(value))):
+            relevant[name] = value
+
     expected = mark_unknown_values(template)
-    changes = compare(
-        replace(record, observed=None), expected, mark_unknown_values(relevant), context
-    ).changes
+    result = compare(replace(record, observed=None), expected, mark_unknown_values(relevant), context)
     paths = [
         change.path
-        for change in changes
+        for change in result.changes
         if not (_has_intrinsic(change.expected) or _may_be_omitted(record, change))
     ]
-    return [path for path in (*paths, *_iter_extra_entries(record, expected, actual)) if path[0] in names]
+    paths += _iter_extra_entries(record, expected, actual)
+    return [path for path in paths if path[0] in names]
 
 
 def drop_uncaptured_fields(
@@ -96,13 +108,14 @@ def drop_uncaptured_fields(
         capture: Properties that cdkd read from AWS at deployment.
         live: Properties read from AWS.
     """
-    root, kept = get_root_context(record.resource_type), dict(template)
+    root = get_root_context(record.resource_type)
+    kept = dict(template)
     for name in template.keys() & capture.keys():
         if template[name] != capture[name] and isinstance(template[name], Mapping | list):
             prop = root.get_child(name)
-            declared, captured, read = (
-                dict(_iter_fields(prop, side.get(name))) for side in (template, capture, live)
-            )
+            declared = dict(_iter_fields(prop, template[name]))
+            captured = dict(_iter_fields(prop, capture[name]))
+            read = dict(_iter_fields(prop, live.get(name)))
             optional = {pattern for pattern, is_known in declared.items() if not is_known}
             if captured.keys() < read.keys():
                 optional.update(read)
@@ -124,7 +137,8 @@ def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
         spellings = {name for name in (*template, *capture) if name.lower() == str(step).lower()}
         if depth and spellings != {step}:
             return path[:depth]
-        template, capture = template.get(step, ABSENT), capture.get(step, ABSENT)
+        template = template.get(step, ABSENT)
+        capture = capture.get(step, ABSENT)
     return path
 
 
@@ -132,7 +146,8 @@ def _iter_extra_entries(record: ResourceState, template: Properties, actual: Pro
     """Yield the undeclared entries of the declared maps that AWS never adds to."""
     root = get_root_context(record.resource_type)
     for path in sorted(path for path, prop in root.rules.declarations.items() if prop.never_defaulted):
-        declared, entries = get_value(template, path), get_value(actual, path)
+        declared = get_value(template, path)
+        entries = get_value(actual, path)
         are_maps = isinstance(declared, Mapping) and isinstance(entries, Mapping)
         if are_maps and root.get_descendant(path).shape.is_map:
             yield from ((*path, name) for name in entries if name not in declared)

@@ -60,12 +60,31 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     """
     schema = get_schema(type_name) or TypeSchema(name=type_name, root=Shape())
     spec = get_declaration(type_name)
-    declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()} if spec else {}
+
+    declarations: dict[SchemaPath, Prop] = {}
+    inputs: frozenset[SchemaPath] = frozenset()
+    defined: Mapping[str, DefinedChildren] = {}
+    supplemented: frozenset[str] = frozenset()
+    if spec:
+        declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()}
+        inputs = frozenset(tuple(path.split(".")) for path in spec.deploy_inputs)
+        defined = spec.defined_children
+        if spec.supplement:
+            supplemented = frozenset(spec.supplement.properties)
+
+    reader = None
+    unread: frozenset[SchemaPath] = frozenset()
+    service_readable: frozenset[str] = frozenset()
+    uncaptured: frozenset[str] = frozenset()
+    if spec and by_service:
+        service_readable = frozenset(spec.readable_properties)
+        uncaptured = frozenset(spec.uncaptured)
+        if spec.has_reader:
+            reader = spec
+            unread = frozenset(list_unread_paths(type_name))
+
     substitutions = {path[0]: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
-    reader = spec if by_service and spec and spec.has_reader else None
-    inputs = frozenset(tuple(path.split(".")) for path in (spec.deploy_inputs if spec else ()))
     unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | inputs
-    defined = spec.defined_children if spec else {}
     return TypeRules(
         schema=schema,
         declarations=declarations,
@@ -73,8 +92,8 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
         deploy_inputs=inputs,
         covered=list_covered(reader),
-        unread=frozenset(list_unread_paths(type_name) if reader else ()),
-        supplemented=frozenset(spec.supplement.properties if spec and spec.supplement else ()),
+        unread=unread,
+        supplemented=supplemented,
         alternates={path[0]: prop.alternate for path, prop in declarations.items() if prop.alternate},
         successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
         service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
@@ -85,6 +104,6 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
         controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by}
         | {(name,): item.controlled_by for name, item in defined.items() if item.controlled_by},
         defined_children=defined,
-        service_readable=frozenset(spec.readable_properties if spec and by_service else ()),
-        uncaptured=frozenset(spec.uncaptured if spec and by_service else ()),
+        service_readable=service_readable,
+        uncaptured=uncaptured,
     )

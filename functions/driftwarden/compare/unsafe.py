@@ -1,4 +1,7 @@
-"""Find undeclared values that a severity rule calls unsafe. A capture does not excuse them."""
+"""Find undeclared values that a severity rule calls unsafe, such as `PubliclyAccessible: true`.
+
+They are reported even if cdkd captured them after a deploy, because the template never asked for them.
+"""
 
 from __future__ import annotations
 
@@ -35,21 +38,21 @@ def add_unsafe_values(
 ) -> list[Difference]:
     """Return the differences of a resource with its unsafe undeclared values added.
 
-    Leaving an unsafe value that cdkd captured is not drift, so that a revert does not restore it. Without
-    declared properties, the capture is the only baseline and every change counts. `baseline` and `live` are
-    those of `compare`.
+    A change away from an unsafe value that cdkd captured is dropped, so that a revert does not restore it.
+    Without declared properties, the capture is the only baseline and every change counts. `baseline` and
+    `live` are those of `compare`.
     """
     if context.ignore_undeclared:
         return differences
     if differences and record.observed is not None and record.properties:
-        # A reader's placeholder for a missing object, such as Block Public Access, shows no one's choice.
-        chosen = {
+        # A reader's placeholder for a missing object, such as Block Public Access, is not a configured value.
+        configured = {
             name: value
             for name, value in baseline.items()
             if not isinstance(value, Mapping)
             or value != get_property(record.resource_type, (name,)).declaration.empty
         }
-        captured = [item.path for item in find_unsafe_values(record, chosen, context)]
+        captured = [item.path for item in find_unsafe_values(record, configured, context)]
         differences = [
             item
             for item in differences
@@ -71,7 +74,7 @@ def find_unsafe_values(
 
     def find(state: ResourceState, template: Properties) -> Iterator[Difference]:
         differ = ResourceDiffer.from_record(state, template, context)
-        return _Finder(differ, values).find(differ.root, template, values)
+        return _UnsafeValueFinder(differ, values).find(differ.root, template, values)
 
     if not any(find(declared, record.properties)):
         return []
@@ -85,12 +88,13 @@ def _matches_template(
 ) -> bool:
     path = (difference.parent or difference).path
     declared = mark_unknown_values(get_value(record.properties, path))
-    differ, prop = ResourceDiffer.from_record(record, {}, context), get_property(record.resource_type, path)
+    differ = ResourceDiffer.from_record(record, {}, context)
+    prop = get_property(record.resource_type, path)
     return declared is ABSENT or differ.matches_template(prop, declared, get_value(live, path))
 
 
 @dataclass(frozen=True)
-class _Finder:
+class _UnsafeValueFinder:
     differ: ResourceDiffer
     values: Properties
 
@@ -122,7 +126,9 @@ class _Finder:
         found = list(self._find_in_object(prop, {}, value, default))
         required = [(*prop.path, key) for key in value if prop.shape.get_field(key).required]
         is_whole = any(item.path in required for item in found)
-        return [Difference(path=prop.path, live=value)] if is_whole else found
+        if not is_whole:
+            return found
+        return [Difference(path=prop.path, live=value)]
 
     def _find_in_object(
         self, prop: PropertyContext, declared: Properties, value: Properties, default: Any
@@ -131,26 +137,36 @@ class _Finder:
             if key not in declared and not prop.path and prop.shape.get_field(key).required:
                 continue  # The deployed template must have declared it.
             is_setting = key in prop.shape.properties and (*prop.pattern, key) not in prop.rules.owned_by
-            if is_setting and (key in declared or not is_renamed_field(prop, declared, key)):
-                child = prop.get_child(key)
-                own = child.get_default(value, self.values)
-                if not child.declaration.has_default and isinstance(default, Mapping):
-                    own = default.get(key, own)
-                elif not (child.declaration.has_default or isinstance(own, list) or own == item):
-                    own = ABSENT  # An uncertain default only excuses a value.
-                yield from self.find(child, declared.get(key, ABSENT), item, own)
+            if not is_setting:
+                continue
+            if key not in declared and is_renamed_field(prop, declared, key):
+                continue
+
+            child = prop.get_child(key)
+            child_default = child.get_default(value, self.values)
+            if not child.declaration.has_default:
+                if isinstance(default, Mapping):
+                    child_default = default.get(key, child_default)
+                elif not isinstance(child_default, list) and child_default != item:
+                    # The schema's default is uncertain. It can explain a value, but cannot prove an edit.
+                    child_default = ABSENT
+            yield from self.find(child, declared.get(key, ABSENT), item, child_default)
 
     def _find_in_attributes(
         self, prop: PropertyContext, declared: Any, value: list[Any], default: Any
     ) -> Iterator[Difference]:
-        own, live, initial = (index_elements(prop, side) for side in (declared, value, default))
+        declared_by_key = index_elements(prop, declared)
+        if declared_by_key is None:
+            return
+        live_by_key = index_elements(prop, value) or {}
+        defaults_by_key = index_elements(prop, default) or {}
+
         whole = Difference(path=prop.path, expected=declared, live=value, kind=Kind.UNDECLARED)
-        for key, item in (live or {}).items():
-            start = unwrap_pair((initial or {}).get(key, ABSENT))
-            is_undeclared = own is not None and key not in own
-            if is_undeclared and self._is_unsafe(
-                prop.element, (*prop.pattern, key), start, unwrap_pair(item)
-            ):
+        for key, item in live_by_key.items():
+            if key in declared_by_key:
+                continue
+            item_default = unwrap_pair(defaults_by_key.get(key, ABSENT))
+            if self._is_unsafe(prop.element, (*prop.pattern, key), item_default, unwrap_pair(item)):
                 yield Difference(path=(*prop.path, key), live=item, parent=whole)
 
     def _is_unsafe_element(self, prop: PropertyContext, declared: Any, item: Any, default: Any) -> bool:
@@ -166,12 +182,18 @@ class _Finder:
         return self.differ.matches_template(prop, mark_unknown_values(declared), value)
 
     def _is_unsafe(self, prop: PropertyContext, path: tuple[str, ...], default: Any, value: Any) -> bool:
-        start = default if isinstance(default, str | int) else ABSENT
-        is_flag = isinstance(value, bool) or (value == 0 and start is not ABSENT)
-        if value == start or not (is_flag or (isinstance(value, str) and _KEYWORD.fullmatch(value))):
+        if not isinstance(default, str | int):
+            default = ABSENT
+        if value == default:
             return False
-        return (
-            is_unsafe_value(self.differ.record.resource_type, path, start, value)
-            and not self.differ.is_aws_managed(prop, ABSENT)
-            and (start is ABSENT or not self._matches(prop, start, value))
-        )
+
+        is_flag = isinstance(value, bool) or (value == 0 and default is not ABSENT)
+        is_keyword = isinstance(value, str) and _KEYWORD.fullmatch(value)
+        if not (is_flag or is_keyword):
+            return False
+
+        if not is_unsafe_value(self.differ.record.resource_type, path, default, value):
+            return False
+        if self.differ.is_aws_managed(prop, ABSENT):
+            return False
+        return default is ABSENT or not self._matches(prop, default, value)

@@ -16,47 +16,56 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 
 
-def looks_user_configured(prop: PropertyContext, aws: Any, record: ResourceState) -> bool:
+def looks_user_configured(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
     """Return whether an undeclared value is of a kind that services do not set by default.
 
     These are collections of names or documents, ARNs of customer resources, enabled opt-in flags, and a
     stopped resource status. A value that only restates the template or the physical id is derived by AWS.
     """
-    if isinstance(aws, list | Mapping):
-        if isinstance(aws, Mapping) and (is_disabled(aws) or name_rules.SETTINGS_DOCUMENT.search(prop.name)):
+    if isinstance(actual, list | Mapping):
+        if isinstance(actual, Mapping) and (
+            is_disabled(actual) or name_rules.SETTINGS_DOCUMENT.search(prop.name)
+        ):
             return False
-        return not (_has_only_options(prop, aws) or _is_derived(aws, record))
-    if isinstance(aws, str):
+        return not (_has_only_options(prop, actual) or _is_derived(actual, record))
+    if isinstance(actual, str):
         if _is_resource_status(prop):
-            return aws.lower() in name_rules.STOPPED_VALUES
-        arn = ARN.fullmatch(aws)
-        return arn is not None and not (_may_be_service_owned(arn) or _is_derived(aws, record))
-    return aws is True and name_rules.OPT_IN_FLAG.search(prop.name) is not None
+            return actual.lower() in name_rules.STOPPED_VALUES
+        arn = ARN.fullmatch(actual)
+        return arn is not None and not (_may_be_service_owned(arn) or _is_derived(actual, record))
+    return actual is True and name_rules.OPT_IN_FLAG.search(prop.name) is not None
 
 
-def has_extra_security_groups(prop: PropertyContext, aws: Any, record: ResourceState) -> bool:
+def has_extra_security_groups(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
     """Return whether an undeclared security group list contains more than the VPC's default group."""
-    if not (name_rules.SECURITY_GROUPS.search(prop.name) and isinstance(aws, list) and len(aws) > 1):
+    if not (name_rules.SECURITY_GROUPS.search(prop.name) and isinstance(actual, list) and len(actual) > 1):
         return False
     return not any(map(name_rules.SECURITY_GROUP_SOURCE.search, record.properties))
 
 
-def is_external(aws: Any, record: ResourceState, account_id: str | None) -> bool:
+def is_external(actual: Any, record: ResourceState, account_id: str | None) -> bool:
     """Return whether a value is another account's KMS or IAM ARN, or a public or cross-account policy."""
-    document = try_parse_json(aws)
+    document = try_parse_json(actual)
     if is_policy(document):
         return any(_allows_external(statement, account_id) for statement in get_statements(document))
-    arn = ARN.fullmatch(aws) if isinstance(aws, str) else None
+    if not isinstance(actual, str):
+        return False
+    arn = ARN.fullmatch(actual)
     if arn is None or arn["service"] not in ("kms", "iam"):
         return False
-    return _is_other_account(arn["account"], account_id) and not _is_derived(aws, record)
+    return _is_other_account(arn["account"], account_id) and not _is_derived(actual, record)
 
 
 def _allows_external(statement: Mapping[str, Any], account_id: str | None) -> bool:
-    for principal in iter_strings(statement.get("Principal")) if statement["Effect"] == "Allow" else ():
-        arn = ARN.fullmatch(principal)
-        is_public = principal == "*" and not statement.get("Condition")
-        if is_public or _is_other_account(arn["account"] if arn else principal, account_id):
+    if statement["Effect"] != "Allow":
+        return False
+    for principal in iter_strings(statement.get("Principal")):
+        if principal == "*" and not statement.get("Condition"):
+            return True
+        account = principal
+        if arn := ARN.fullmatch(principal):
+            account = arn["account"]
+        if _is_other_account(account, account_id):
             return True
     return False
 
@@ -65,27 +74,27 @@ def _is_other_account(account: str, account_id: str | None) -> bool:
     return account_id is not None and account.isdecimal() and account != account_id
 
 
-def _has_only_options(prop: PropertyContext, aws: Any) -> bool:
+def _has_only_options(prop: PropertyContext, actual: Any) -> bool:
     """Match a collection of enum values and flags, such as the features that a service enables by default."""
-    if isinstance(aws, list):
-        return all(_has_only_options(prop.element, item) for item in aws)
-    if isinstance(aws, Mapping):
+    if isinstance(actual, list):
+        return all(_has_only_options(prop.element, item) for item in actual)
+    if isinstance(actual, Mapping):
         return bool(prop.shape.properties) and all(
-            _has_only_options(prop.get_child(key), item) for key, item in aws.items()
+            _has_only_options(prop.get_child(key), item) for key, item in actual.items()
         )
-    if isinstance(aws, str):
+    if isinstance(actual, str):
         return (
             prop.shape.case_insensitive
-            or aws.lower() in ("", "default")
-            or name_rules.ENUM_VALUE.fullmatch(aws) is not None
+            or actual.lower() in ("", "default")
+            or name_rules.ENUM_VALUE.fullmatch(actual) is not None
         )
-    return aws is None or isinstance(aws, bool)
+    return actual is None or isinstance(actual, bool)
 
 
-def _is_derived(aws: Any, record: ResourceState) -> bool:
+def _is_derived(actual: Any, record: ResourceState) -> bool:
     """Return whether every string in the value names the resource, its parent, or a declared value."""
     known = {*iter_strings(record.properties), *record.physical_id.split("|")}
-    strings = list(filter(None, iter_strings(aws)))
+    strings = list(filter(None, iter_strings(actual)))
     return bool(strings) and all(text in known or _is_arn_of(text, known) for text in strings)
 
 
@@ -100,11 +109,9 @@ def _is_arn_of(text: str, known: set[str]) -> bool:
 
 def _is_resource_status(prop: PropertyContext) -> bool:
     """Return whether this enum is the whole resource's status, such as `State` or a flow's `FlowStatus`."""
-    match = (
-        name_rules.RESOURCE_STATUS.fullmatch(prop.name)
-        if len(prop.path) == 1 and prop.shape.case_insensitive
-        else None
-    )
+    if len(prop.path) != 1 or not prop.shape.case_insensitive:
+        return False
+    match = name_rules.RESOURCE_STATUS.fullmatch(prop.name)
     return match is not None and prop.rules.schema.name.endswith(match[1])
 
 

@@ -1,10 +1,13 @@
-"""Make a model conform to its registry schema, and find what still violates it.
+"""Make a model (the properties of a Cloud Control request) conform to its schema, and find what still cannot.
 
-The bundled schemas come from cfn-lint, which adds limits that Cloud Control does not enforce. A limit is
-therefore not applied where AWS itself returned a value that exceeds it, unless that value is empty. For a
-revert, enums and field names are not checked, because AWS extends them between releases and returns values
-that they lack. Neither are alternatives (`oneOf`): a type's `dependencies` keep a revert from combining them.
-`list_template_violations` checks all of them.
+`ModelValidator` checks a revert, and is lenient where AWS is:
+
+- The bundled schemas come from cfn-lint, which adds limits that Cloud Control does not enforce. A limit is
+  not applied where AWS itself returned a value that exceeds it, unless that value is empty.
+- Enums and field names are not checked, because AWS extends them between our releases.
+- Alternatives (`oneOf`) are not checked. A type's `dependencies` keep a revert from combining them.
+
+`list_template_violations` checks a template, and applies all of these rules.
 """
 
 from __future__ import annotations
@@ -42,7 +45,6 @@ _LIMITS: Final[Mapping[type, tuple[str, str]]] = {
     list: ("minItems", "maxItems"),
     dict: ("minProperties", "maxProperties"),
 }
-_FIELD_RULES: Final = ("dependentExcluded", "dependentRequired")
 _EMPTY_VALUES: Final[tuple[Any, ...]] = (None, "", 0, [], {})
 
 
@@ -62,7 +64,7 @@ class ModelValidator:
         def convert(path: SchemaPath, shape: Shape, value: Any) -> Any:
             if _has_type(value, shape) or repr(value) in self._returned[path]:
                 return value
-            return next((form for form in _iter_forms(value, path) if _has_type(form, shape)), value)
+            return _convert_type(value, shape, path)
 
         return dict(_transform(model, self._schema.root, (), convert))
 
@@ -79,7 +81,9 @@ class ModelValidator:
             if value not in _EMPTY_VALUES or (path[-1] == WILDCARD and value is not None):
                 return value
             is_invalid = _list_missing(value, shape) or _list_exceeded(value, shape)
-            return ABSENT if is_invalid or path in self._rejected_if_empty else value
+            if is_invalid or path in self._rejected_if_empty:
+                return ABSENT
+            return value
 
         return dict(_transform(model, self._schema.root, (), remove))
 
@@ -108,22 +112,29 @@ def list_template_violations(schema: TypeSchema, properties: Properties) -> list
     """Return every way in which a template's resolved properties violate the schema. No value is quoted."""
 
     def convert(path: SchemaPath, shape: Shape, value: Any) -> Any:
-        forms = () if isinstance(value, Mapping | list) or not path else _iter_forms(value, path)
-        return next((form for form in (value, *forms) if _has_type(form, shape)), value)
+        if not path or isinstance(value, Mapping | list) or _has_type(value, shape):
+            return value
+        return _convert_type(value, shape, path)
 
     model = _transform(properties, schema.root, (), convert)  # CloudFormation converts only scalars.
-    return [
-        f"{'.'.join(path) or 'the resource'} {problem}"
-        for path, shape, value in _iter_nodes(model, schema.root, ())
-        if not (isinstance(value, str) and is_hidden(value))
-        for problem in _iter_template_problems(value, shape)
-    ]
+    violations = []
+    for path, shape, value in _iter_nodes(model, schema.root, ()):
+        if isinstance(value, str) and is_hidden(value):
+            continue
+        for problem in _iter_template_problems(value, shape):
+            subject = ".".join(path) or "the resource"
+            violations.append(f"{subject} {problem}")
+    return violations
 
 
 def _iter_template_problems(value: Any, shape: Shape) -> Iterator[str]:
     yield from (f"lacks {name}" for name in _list_missing(value, shape))
     yield from (f"violates `{keyword}`" for keyword in _list_exceeded(value, shape))
-    choices = shape.enum if isinstance(value, str) else shape.get_limit("enum")
+
+    if isinstance(value, str):
+        choices = shape.enum
+    else:
+        choices = shape.get_limit("enum")
     if choices and value not in choices:
         yield "violates `enum`"
     if not isinstance(value, Mapping):
@@ -131,20 +142,23 @@ def _iter_template_problems(value: Any, shape: Shape) -> Iterator[str]:
     for name in value:
         if shape.properties and name not in shape.properties:
             yield f"has no field {name}"
-        excluded, needed = (shape.get_limit(k, {}).get(name, ()) for k in _FIELD_RULES)
+        excluded = shape.get_limit("dependentExcluded", {}).get(name, ())
+        needed = shape.get_limit("dependentRequired", {}).get(name, ())
         yield from (f"has both {name} and {other}" for other in excluded if other in value)
         yield from (f"has {name} without {other}" for other in needed if other not in value)
     for keyword in ("anyOf", "oneOf"):
         alternatives = shape.get_limit(keyword, ())
         count = sum(value.keys() >= set(names) for names in alternatives)
-        if alternatives and (count == 0 or (count > 1 and keyword == "oneOf")):
+        has_too_many = keyword == "oneOf" and count > 1
+        if alternatives and (count == 0 or has_too_many):
             yield f"needs one of {', '.join(map('+'.join, alternatives))}"
 
 
 def _list_missing(value: Any, shape: Shape) -> list[str]:
     """Return the required fields that an object lacks."""
-    names = shape.properties if isinstance(value, Mapping) else ()
-    return [name for name in names if name not in value and shape.get_field(name).required]
+    if not isinstance(value, Mapping):
+        return []
+    return [name for name in shape.properties if name not in value and shape.get_field(name).required]
 
 
 def _list_exceeded(value: Any, shape: Shape) -> list[str]:
@@ -153,22 +167,34 @@ def _list_exceeded(value: Any, shape: Shape) -> list[str]:
         return ["type"]
     if type(value) not in _LIMITS:
         return []
-    size = value if isinstance(value, int | float) else len(value)
+
+    if isinstance(value, int | float):
+        size = value
+    else:
+        size = len(value)
     lower, upper = _LIMITS[type(value)]
-    pattern = shape.get_limit("pattern") if isinstance(value, str) else None
-    checks = {
-        lower: size >= shape.get_limit(lower, size),
-        upper: size <= shape.get_limit(upper, size),
-        "pattern": pattern is None or re.search(pattern, value),
-    }
+    checks = {lower: size >= shape.get_limit(lower, size), upper: size <= shape.get_limit(upper, size)}
+    if isinstance(value, str):
+        pattern = shape.get_limit("pattern")
+        checks["pattern"] = pattern is None or bool(re.search(pattern, value))
     return [keyword for keyword, is_met in checks.items() if not is_met]
 
 
 def _has_type(value: Any, shape: Shape) -> bool:
     if shape.has_type_variants or not shape.json_types or type(value) not in _JSON_TYPES:
         return True
-    kind = int if isinstance(value, float) and value.is_integer() else type(value)
+    kind = type(value)
+    if isinstance(value, float) and value.is_integer():
+        kind = int
     return any(name in shape.json_types for name in _JSON_TYPES[kind])
+
+
+def _convert_type(value: Any, shape: Shape, path: SchemaPath) -> Any:
+    """Return the first equivalent of a value that has the schema's type, or else the value itself."""
+    for form in _iter_forms(value, path):
+        if _has_type(form, shape):
+            return form
+    return value
 
 
 def _iter_forms(value: Any, path: SchemaPath) -> Iterator[Any]:
@@ -186,7 +212,9 @@ def _iter_forms(value: Any, path: SchemaPath) -> Iterator[Any]:
 
 def _get_member(shape: Shape, path: SchemaPath, key: str) -> tuple[Shape, SchemaPath]:
     """Return the shape and path of a field. The key of a map is left out, because it can be a secret."""
-    return shape.get_field(key), (*path, key if key in shape.properties else WILDCARD)
+    if key in shape.properties:
+        return shape.get_field(key), (*path, key)
+    return shape.get_field(key), (*path, WILDCARD)
 
 
 def _iter_nodes(value: Any, shape: Shape, path: SchemaPath) -> Iterator[tuple[SchemaPath, Shape, Any]]:

@@ -1,4 +1,4 @@
-"""Decide whether two differently formatted values are equivalent."""
+"""Decide whether two differently formatted values are equivalent, such as 5 and "5"."""
 
 from __future__ import annotations
 
@@ -60,7 +60,8 @@ An observed baseline is already in AWS's format, so a format change there is a r
 
 _SERVICE_MASK = re.compile(r"\*{4,}")
 """Four or more asterisks, which services return for sensitive values."""
-_QUESTION_MARKS, _NON_ASCII = re.compile(r"\?{3,}"), re.compile(r"[^\x00-\x7f]+")
+_QUESTION_MARKS = re.compile(r"\?{3,}")
+_NON_ASCII = re.compile(r"[^\x00-\x7f]+")
 
 
 def is_empty(value: Any) -> bool:
@@ -70,12 +71,13 @@ def is_empty(value: Any) -> bool:
 
 def is_disabled(block: Mapping[str, Any]) -> bool:
     """Return whether an object is disabled by an `Enabled`, `Status` or `State` field."""
-    return has_enabled_false(block) or any(
-        key in name_rules.STATUS_FIELDS
-        and isinstance(value, str)
-        and value.lower() in name_rules.DISABLED_VALUES
-        for key, value in block.items()
-    )
+    if has_enabled_false(block):
+        return True
+    for key, value in block.items():
+        is_status = key in name_rules.STATUS_FIELDS and isinstance(value, str)
+        if is_status and value.lower() in name_rules.DISABLED_VALUES:
+            return True
+    return False
 
 
 def has_enabled_false(block: Mapping[str, Any]) -> bool:
@@ -87,75 +89,78 @@ def has_enabled_false(block: Mapping[str, Any]) -> bool:
 
 
 @trace_rule("The setting is off, as when a service starts to return a new feature.", Verdict.DEFAULT)
-def is_inactive_setting(prop: PropertyContext, aws: Any) -> bool:
+def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
     """Return whether the value is a false flag, a disabled object or enum, or the IPv4 default.
 
     Services start returning such values when they launch a feature, so older observed baselines lack them.
     """
-    if prop.free or prop.closed or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, aws):
+    if prop.free or prop.closed or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, actual):
         return False
-    if isinstance(aws, Mapping):
-        fields = {key: value for key, value in aws.items() if not is_empty(value) and value != ""}
-        has_schema = bool(fields and prop.shape.properties)
-        return has_schema and (
-            is_disabled(fields)
-            or all(is_inactive_setting(prop.get_child(key), fields[key]) for key in fields)
-        )
-    if isinstance(aws, str):
-        if aws.lower() in name_rules.DISABLED_VALUES and prop.shape.case_insensitive:
+    if isinstance(actual, Mapping):
+        fields = {key: value for key, value in actual.items() if not is_empty(value) and value != ""}
+        if not fields or not prop.shape.properties:
+            return False
+        if is_disabled(fields):
             return True
-        return aws.lower() == "ipv4" and name_rules.IP_VERSION.search(prop.name) is not None
-    return aws is False and name_rules.ENABLED_FLAG.search(prop.name) is None
+        return all(is_inactive_setting(prop.get_child(key), value) for key, value in fields.items())
+    if isinstance(actual, str):
+        if actual.lower() in name_rules.DISABLED_VALUES and prop.shape.case_insensitive:
+            return True
+        return actual.lower() == "ipv4" and name_rules.IP_VERSION.search(prop.name) is not None
+    return actual is False and name_rules.ENABLED_FLAG.search(prop.name) is None
 
 
-def is_canonically_equal(state: Any, aws: Any) -> bool:
+def is_canonically_equal(expected: Any, actual: Any) -> bool:
     """Compare canonical values recursively.
 
     UNKNOWN matches any present value, and the order of an `UnorderedList` is ignored.
     """
-    if state is UNKNOWN or aws is UNKNOWN:
-        return ABSENT not in (state, aws)
-    if isinstance(state, UnorderedList) and isinstance(aws, UnorderedList):
-        return find_unmatched(state, aws, is_canonically_equal) == ([], [])
-    if isinstance(state, Mapping) and isinstance(aws, Mapping):
-        keys = {**state, **aws}
-        return all(is_canonically_equal(state.get(key, ABSENT), aws.get(key, ABSENT)) for key in keys)
-    if isinstance(state, list) and isinstance(aws, list):
-        return len(state) == len(aws) and all(map(is_canonically_equal, state, aws))
-    return bool(state == aws)
+    if expected is UNKNOWN or actual is UNKNOWN:
+        return ABSENT not in (expected, actual)
+    if isinstance(expected, UnorderedList) and isinstance(actual, UnorderedList):
+        return find_unmatched(expected, actual, is_canonically_equal) == ([], [])
+    if isinstance(expected, Mapping) and isinstance(actual, Mapping):
+        keys = {**expected, **actual}
+        return all(is_canonically_equal(expected.get(key, ABSENT), actual.get(key, ABSENT)) for key in keys)
+    if isinstance(expected, list) and isinstance(actual, list):
+        return len(expected) == len(actual) and all(map(is_canonically_equal, expected, actual))
+    return bool(expected == actual)
 
 
 @trace_rule("AWS returns asterisks in place of this credential.", Verdict.NOT_CHECKED)
-def _is_masked(prop: PropertyContext, aws: str) -> bool:
-    is_mask = not prop.opaque and _SERVICE_MASK.fullmatch(aws)
+def _is_masked(prop: PropertyContext, actual: str) -> bool:
+    is_mask = not prop.opaque and _SERVICE_MASK.fullmatch(actual)
     return bool(is_mask and name_rules.CREDENTIAL.search(str(prop.path[-1])))
 
 
 @trace_rule("Both texts are equal, except for non-ASCII characters that became question marks.")
-def _has_lost_non_ascii(_: PropertyContext, state: str, aws: str) -> bool:
-    """Return whether `state` is `aws` with every character replaced by `?`.
+def _has_lost_non_ascii(_: PropertyContext, expected: str, actual: str) -> bool:
+    """Return whether `expected` is `actual` with every character replaced by `?`.
 
     CloudFormation returns templates with `?` for each non-ASCII character. Strings that also contain other
     characters do not match, because their `?` may be literal.
     """
-    return len(state) == len(aws) and bool(_QUESTION_MARKS.fullmatch(state) and _NON_ASCII.fullmatch(aws))
+    return len(expected) == len(actual) and bool(
+        _QUESTION_MARKS.fullmatch(expected) and _NON_ASCII.fullmatch(actual)
+    )
 
 
 @trace_rule("The template declares the default, which AWS returns as an unset value.", Verdict.DEFAULT)
-def _is_omitted_default(prop: PropertyContext, state: Any, aws: Any) -> bool:
-    is_placeholder = aws in ("", []) and aws in prop.declaration.unconfigured_values
-    return is_placeholder and prop.is_default(state)
+def _is_omitted_default(prop: PropertyContext, expected: Any, actual: Any) -> bool:
+    is_placeholder = actual in ("", []) and actual in prop.declaration.unconfigured_values
+    return is_placeholder and prop.is_default(expected)
 
 
 @trace_rule("The service normalizes both values to the same stored form.")
-def _is_same_when_stored(prop: PropertyContext, state: str, aws: str) -> bool:
+def _is_same_when_stored(prop: PropertyContext, expected: str, actual: str) -> bool:
     kind = prop.value_kind
-    normalize = SERVICE_NORMALIZERS.get(kind) if kind is not None else None
-    if normalize is not None and normalize(state) == normalize(aws):
+    if kind is not None:
+        normalize = SERVICE_NORMALIZERS.get(kind)
+        if normalize is not None and normalize(expected) == normalize(actual):
+            return True
+    if prop.case_insensitive and expected.lower() == actual.lower():
         return True
-    if prop.case_insensitive and state.lower() == aws.lower():
-        return True
-    return scalars.is_equal_as_type(state, aws, prop.shape.json_types)
+    return scalars.is_equal_as_type(expected, actual, prop.shape.json_types)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -172,7 +177,7 @@ class ValueComparator:
 
     @property
     def _api_arn_prefix(self) -> re.Pattern[str] | None:
-        """Pattern for a REST API's `execute-api` ARN prefix. None for other resource types."""
+        """Matches `arn:aws:execute-api:eu-west-1:111122223333:<id>/`. None unless this is a REST API."""
         if self.record.resource_type != "AWS::ApiGateway::RestApi":
             return None
         return re.compile(
@@ -181,7 +186,7 @@ class ValueComparator:
 
     @property
     def _resource_arn(self) -> re.Pattern[str]:
-        """Pattern for the compared resource's ARN."""
+        """Matches this resource's ARN, such as `arn:aws:ecr:eu-west-1:111122223333:repository/<id>`."""
         return re.compile(
             rf"arn:aws[\w-]*:[\w-]+:{self._region_and_account}:(.+[:/])?{re.escape(self.record.physical_id)}"
         )
@@ -192,33 +197,36 @@ class ValueComparator:
         return f"{re.escape(self.context.region)}:{self.context.account_id or r'[0-9]+'}"
 
     @trace_rule("A number, boolean or timestamp equals its string form.")
-    def is_equivalent(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
+    def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         """Return whether two scalars or tag sets are equivalent. Does not recurse into other containers."""
-        if isinstance(state, SecretText):
-            return self._is_same_secret(prop, "".join(state), aws)
-        if self._are_same_tags(prop, state, aws) or (
-            not self.observed and _is_omitted_default(prop, state, aws)
-        ):
+        if isinstance(expected, SecretText):
+            return self._is_same_secret(prop, "".join(expected), actual)
+        if self._are_same_tags(prop, expected, actual):
             return True
-        if prop.literal or isinstance(state, Mapping | list) or isinstance(aws, Mapping | list):
+        if not self.observed and _is_omitted_default(prop, expected, actual):
+            return True
+        if prop.literal or isinstance(expected, Mapping | list) or isinstance(actual, Mapping | list):
             return False
-        left, right = scalars.stringify_scalar(state), scalars.stringify_scalar(aws)
+        left = scalars.stringify_scalar(expected)
+        right = scalars.stringify_scalar(actual)
         return (
             left == right
-            or scalars.matches_float_repr(state, aws)
+            or scalars.matches_float_repr(expected, actual)
             or self._are_equivalent_strings(prop, left, right)
         )
 
     @trace_rule("The live value is the stored or masked form of the resolved secret.")
-    def _is_same_secret(self, prop: PropertyContext, state: str, aws: Any) -> bool:
-        documents = self.parse_documents(prop, state, aws)
+    def _is_same_secret(self, prop: PropertyContext, expected: str, actual: Any) -> bool:
+        documents = self.parse_documents(prop, expected, actual)
         if documents is not None and is_canonically_equal(*documents):
             return True
-        right = scalars.stringify_scalar(aws)
+        right = scalars.stringify_scalar(actual)
         if prop.literal or not isinstance(right, str):
             return False
-        stored = not prop.free and _is_same_when_stored(prop, state, right)
-        return state == right or stored or (not self.observed and _is_masked(prop, right))
+        stored = not prop.free and _is_same_when_stored(prop, expected, right)
+        if stored or expected == right:
+            return True
+        return not self.observed and _is_masked(prop, right)
 
     def is_tags(self, prop: PropertyContext) -> bool:
         """Return whether the property is a collection of tags."""
@@ -236,87 +244,103 @@ class ValueComparator:
 
     def get_user_tags(self, prop: PropertyContext, value: Any) -> NormalizedTags | None:
         """Return the tags that no service maintains, or None if the value is not a tag collection."""
-        tags = normalize_tags(value) if self.is_tags(prop) else None
+        if not self.is_tags(prop):
+            return None
+        tags = normalize_tags(value)
         if tags is None or not prop.is_resource_tags:
             return tags
         return {key: tag for key, tag in tags.items() if not is_aws_managed_tag(key, self.record)}
 
-    def normalize_policies(self, state: Any, aws: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
+    def normalize_policies(self, expected: Any, actual: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
         """Return both values in canonical form, or None unless both are IAM policies."""
-        if not (is_policy(state) and is_policy(aws)):
+        if not (is_policy(expected) and is_policy(actual)):
             return None
-        normalized = normalize_policy(state), normalize_policy(aws)
+        normalized = normalize_policy(expected), normalize_policy(actual)
         if is_canonically_equal(*normalized):
             return normalized
-        has_no_sids = not any(statement.get("Sid") for statement in get_statements(state))
+
+        resource_arn = None
+        if any(map(omits_resource, get_statements(expected))):
+            resource_arn = self._resource_arn
+        has_no_sids = not any(statement.get("Sid") for statement in get_statements(expected))
         policy_context = PolicyContext(
             aliases=self.aliases,
             api_arn_prefix=self._api_arn_prefix,
-            resource_arn=self._resource_arn if any(map(omits_resource, get_statements(state))) else None,
+            resource_arn=resource_arn,
             ignore_numeric_sids=has_no_sids and not self.observed,
             has_unknown_lists=any(value.may_be_list for value in self.record.unknown_values),
         )
-        return normalize_policy(state, policy_context), normalize_policy(aws, policy_context)
+        return normalize_policy(expected, policy_context), normalize_policy(actual, policy_context)
 
     @trace_rule("The tags are equal, ignoring order, format and AWS-generated tags.")
-    def _are_same_tags(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
-        left, right = self.get_user_tags(prop, state), self.get_user_tags(prop, aws)
+    def _are_same_tags(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        left = self.get_user_tags(prop, expected)
+        right = self.get_user_tags(prop, actual)
         return left is not None and right is not None and is_canonically_equal(left, right)
 
-    def parse_documents(self, prop: PropertyContext, state: Any, aws: Any) -> tuple[Any, Any] | None:
+    def parse_documents(self, prop: PropertyContext, expected: Any, actual: Any) -> tuple[Any, Any] | None:
         """Parse both values as documents when at least one is a string.
 
         YAML is tried only if the other value is JSON or an object. Returns None if the values are not
         documents or must match verbatim.
         """
-        string_count = isinstance(state, str) + isinstance(aws, str)
-        verbatim = prop.opaque and not prop.accepts_object_or_string
-        if not string_count or (prop.free and not prop.is_document) or (string_count > 1 and verbatim):
+        if not (isinstance(expected, str) or isinstance(actual, str)):
             return None
-        left, right = try_parse_json(state), try_parse_json(aws)
+        if prop.free and not prop.is_document:
+            return None
+        is_verbatim = prop.opaque and not prop.accepts_object_or_string
+        if is_verbatim and isinstance(expected, str) and isinstance(actual, str):
+            return None
+
+        left = try_parse_json(expected)
+        right = try_parse_json(actual)
         if prop.is_document and isinstance(left, str) != isinstance(right, str):
-            left, right = (try_parse_yaml(side) if isinstance(side, str) else side for side in (left, right))
+            if isinstance(left, str):
+                left = try_parse_yaml(left)
+            else:
+                right = try_parse_yaml(right)
         for kind in (Mapping, list):
             if isinstance(left, kind) and isinstance(right, kind):
                 return left, right
         return None
 
-    def _are_equivalent_strings(self, prop: PropertyContext, state: Any, aws: Any) -> bool:
-        if not (isinstance(state, str) and isinstance(aws, str)):
+    def _are_equivalent_strings(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        if not (isinstance(expected, str) and isinstance(actual, str)):
             return False
-        if not self.observed and (_is_masked(prop, aws) or _has_lost_non_ascii(prop, state, aws)):
+        if not self.observed and (_is_masked(prop, actual) or _has_lost_non_ascii(prop, expected, actual)):
             return True
         if prop.free:
             return False
-        return _is_same_when_stored(prop, state, aws) or (
-            not self.observed and self._is_equivalent_format(prop, state, aws)
-        )
+        if _is_same_when_stored(prop, expected, actual):
+            return True
+        return not self.observed and self._is_equivalent_format(prop, expected, actual)
 
     @trace_rule("AWS returns the declared value in an equivalent format.")
-    def _is_equivalent_format(self, prop: PropertyContext, state: str, aws: str) -> bool:
-        if prop.versioned and text.is_version_prefix(state, aws):
+    def _is_equivalent_format(self, prop: PropertyContext, expected: str, actual: str) -> bool:
+        if prop.versioned and text.is_version_prefix(expected, actual):
             return True
         # A case difference in a create-only property cannot be a later edit.
-        ignore_case = prop.create_only or aws.lower() in name_rules.TOGGLE_VALUES
-        if state.lower() == aws.lower() and ignore_case and not prop.opaque:
+        ignore_case = prop.create_only or actual.lower() in name_rules.TOGGLE_VALUES
+        if expected.lower() == actual.lower() and ignore_case and not prop.opaque:
             return True
         normalize = scalars.normalize_enum_value
-        if prop.shape.case_insensitive and normalize(state) == normalize(aws):
+        if prop.shape.case_insensitive and normalize(expected) == normalize(actual):
             return True
         kind = prop.value_kind
-        return kind is not None and self._is_equal_as_kind(kind, state, aws)
+        return kind is not None and self._is_equal_as_kind(kind, expected, actual)
 
-    def _is_equal_as_kind(self, kind: ComparisonKind, state: str, aws: str) -> bool:
-        if (normalize := TEMPLATE_NORMALIZERS.get(kind)) and normalize(state) == normalize(aws):
+    def _is_equal_as_kind(self, kind: ComparisonKind, expected: str, actual: str) -> bool:
+        normalize = TEMPLATE_NORMALIZERS.get(kind)
+        if normalize and normalize(expected) == normalize(actual):
             return True
         if kind is ComparisonKind.SERVICE_ROLE:
-            return ":role/aws-service-role/" in aws
+            return ":role/aws-service-role/" in actual
         if kind is ComparisonKind.CHOSEN:
             return (
-                state.upper() in name_rules.SERVICE_RESOLVED_VALUES
-                and aws not in name_rules.OLD_FARGATE_PLATFORMS
+                expected.upper() in name_rules.SERVICE_RESOLVED_VALUES
+                and actual not in name_rules.OLD_FARGATE_PLATFORMS
             )
         return kind is ComparisonKind.RESOURCE and (
-            arns.is_same_resource(state, aws, self.context.region, self.context.account_id)
-            or is_same_key(state, aws, self.context)
+            arns.is_same_resource(expected, actual, self.context.region, self.context.account_id)
+            or is_same_key(expected, actual, self.context)
         )

@@ -8,11 +8,15 @@ ARN = re.compile(
     r"arn:aws[\w-]*:(?P<service>[^:]*):(?P<region>[^:]*):(?P<account>[^:]*):(?P<resource>.+)", re.DOTALL
 )
 LOG_GROUP = re.compile(r"(arn:aws[\w-]*:logs:[^:]*:[^:]*:log-group:[^:*]+):\*")
+"""`arn:aws:logs:eu-west-1:111122223333:log-group:app:*`."""
 SECRET = re.compile(r"secret:(.+)-[A-Za-z0-9]{6}")
+"""The resource part of a secret's ARN: `secret:db-AbC123`."""
 SECRET_SUFFIX = re.compile(r"-[A-Za-z0-9]{6}$")
 """Random suffix that Secrets Manager appends to a secret's name. A partial ARN omits it."""
 TYPED_RESOURCE = re.compile(r"[a-zA-Z-]+(?P<separator>[:/])(?P<name>.+)", re.DOTALL)
+"""A resource part that starts with its type: `role/admin` or `function:orders`."""
 NAME_SUFFIX = re.compile(r".+:\w+Name/(.+)")
+"""A resource part that ends with a name: `autoScalingGroup:<id>:autoScalingGroupName/web`."""
 TASK_DEFINITION = re.compile(r"task-definition/(.+):\d+")
 ACCOUNT_ROOT = re.compile(r"arn:aws[\w-]*:iam::(\d{12}):root")
 HOSTED_ZONE = re.compile(r"/?hostedzone/(Z[A-Z0-9]+)")
@@ -21,13 +25,17 @@ HOSTED_ZONE = re.compile(r"/?hostedzone/(Z[A-Z0-9]+)")
 def normalize_log_group_arn(text: str) -> str:
     """Strip the trailing `:*` from a log group ARN (CloudWatch Logs, "ARN format")."""
     match = LOG_GROUP.fullmatch(text)
-    return match.group(1) if match else text
+    if not match:
+        return text
+    return match.group(1)
 
 
 def normalize_hosted_zone_id(text: str) -> str:
     """Strip the `/hostedzone/` prefix that the Route 53 API adds to a zone id."""
     match = HOSTED_ZONE.fullmatch(text)
-    return match.group(1) if match else text
+    if not match:
+        return text
+    return match.group(1)
 
 
 def normalize_resource_id(text: str) -> str:
@@ -38,7 +46,9 @@ def normalize_resource_id(text: str) -> str:
 def normalize_account_principal(text: str) -> str:
     """Convert an account root ARN to the equivalent account id. Other strings are unchanged."""
     match = ACCOUNT_ROOT.fullmatch(text)
-    return match.group(1) if match else text
+    if not match:
+        return text
+    return match.group(1)
 
 
 def get_short_forms(arn: str, region: str, account: str | None) -> frozenset[str]:
@@ -66,9 +76,14 @@ def get_short_forms(arn: str, region: str, account: str | None) -> frozenset[str
     return frozenset(short_forms)
 
 
-def is_same_resource(state: str, aws: str, region: str, account: str | None) -> bool:
+def is_same_resource(expected: str, actual: str, region: str, account: str | None) -> bool:
     """Return whether one value is an ARN and the other is a short form of it."""
-    if state.startswith("arn:") == aws.startswith("arn:"):
-        return ":secretsmanager:" in state and SECRET_SUFFIX.sub("", aws) == state
-    arn, short = (state, aws) if state.startswith("arn:") else (aws, state)
+    if expected.startswith("arn:") == actual.startswith("arn:"):
+        return ":secretsmanager:" in expected and SECRET_SUFFIX.sub("", actual) == expected
+    if expected.startswith("arn:"):
+        arn = expected
+        short = actual
+    else:
+        arn = actual
+        short = expected
     return short in get_short_forms(normalize_log_group_arn(arn), region, account)

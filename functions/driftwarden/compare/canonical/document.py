@@ -33,9 +33,10 @@ def apply_substitutions(value: Any, substitutions: Mapping[str, Any]) -> Any:
     def substitute(leaf: Any) -> Any:
         if isinstance(leaf, str) and not isinstance(leaf, SecretText):
             for name, text in substitutions.items():
-                leaf = leaf.replace(
-                    f"${{{name}}}", stringify_scalar(text) if isinstance(text, str | int | float) else ""
-                )
+                replacement = ""
+                if isinstance(text, str | int | float):
+                    replacement = stringify_scalar(text)
+                leaf = leaf.replace(f"${{{name}}}", replacement)
         return leaf
 
     return map_keys(map_leaves(value, substitute), substitute)
@@ -51,7 +52,11 @@ def try_parse_yaml(text: str) -> Any:
 
     try:
         has_aliases = any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text, yaml.BaseLoader))
-        document = text if has_aliases else yaml.load(text, yaml.BaseLoader)  # noqa: S506 - builds only strings
+        if has_aliases:
+            return text
+        document = yaml.load(text, yaml.BaseLoader)  # noqa: S506 - builds only strings
     except (yaml.YAMLError, RecursionError):
         return text
-    return document if isinstance(document, Mapping | list) else text
+    if isinstance(document, Mapping | list):
+        return document
+    return text

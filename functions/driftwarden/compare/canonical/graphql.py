@@ -14,6 +14,9 @@ LIST_LITERAL_KIND: Final = "list_value"
 """AST node kind of list literals, whose order is significant."""
 
 DEFAULT_ROOT_TYPES: Final = {"query": "Query", "mutation": "Mutation", "subscription": "Subscription"}
+_SCHEMA_KEY: Final = "schema_definition "
+"""Definitions are indexed by `<kind> <name>`, and the `schema` block has no name."""
+_EMPTY_VALUES: Final[tuple[Any, ...]] = (None, [], ())
 
 
 def normalize_schema(text: str) -> str:
@@ -34,18 +37,28 @@ def _normalize(text: str, omitted_keys: frozenset[str]) -> str:
         document: Any = ast_to_dict(parse(text, no_location=True))
     except GraphQLError:
         return text
-    definitions: dict[str, dict[str, Any]] = {}
-    for definition in document["definitions"]:
-        kind = definition["kind"].replace("_extension", "_definition")
-        merged = definitions.setdefault(f"{kind} {_get_name(definition)}", {})
-        for field, value in filter(_has_value, definition.items()):
-            merged[field] = [*merged.get(field, ()), *value] if isinstance(value, list | tuple) else value
-        merged["kind"] = kind
-    operations = definitions.pop("schema_definition ", {"kind": "schema_definition", "operation_types": []})
-    definitions["schema_definition "] = operations | {
-        "operation_types": _get_root_types(operations, definitions)
-    }
+
+    definitions = _merge_extensions(document["definitions"])
+    schema = definitions.pop(_SCHEMA_KEY, {"kind": "schema_definition", "operation_types": []})
+    definitions[_SCHEMA_KEY] = schema | {"operation_types": _get_root_types(schema, definitions)}
     return _serialize(_normalize_node(definitions, omitted_keys))
+
+
+def _merge_extensions(nodes: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    """Return the definitions by kind and name, each with the fields of its `extend` blocks."""
+    definitions: dict[str, dict[str, Any]] = {}
+    for node in nodes:
+        kind = node["kind"].replace("_extension", "_definition")
+        merged = definitions.setdefault(f"{kind} {_get_name(node)}", {})
+        for field, value in node.items():
+            if value in _EMPTY_VALUES:
+                continue
+            if isinstance(value, list | tuple):
+                merged[field] = [*merged.get(field, ()), *value]
+            else:
+                merged[field] = value
+        merged["kind"] = kind
+    return definitions
 
 
 def _get_root_types(declared: dict[str, Any], definitions: dict[str, Any]) -> dict[str, str]:
@@ -61,17 +74,15 @@ def _get_root_types(declared: dict[str, Any], definitions: dict[str, Any]) -> di
     return explicit or defaults
 
 
-def _has_value(field: tuple[str, Any]) -> bool:
-    return field[1] not in (None, [], ())
-
-
 def _get_name(node: dict[str, Any]) -> str:
     return str((node.get("name") or {}).get("value", ""))
 
 
 def _normalize_node(value: Any, omitted_keys: frozenset[str]) -> Any:
     if isinstance(value, dict):
-        fields = {key: item for key, item in filter(_has_value, value.items()) if key not in omitted_keys}
+        fields = {
+            key: item for key, item in value.items() if item not in _EMPTY_VALUES and key not in omitted_keys
+        }
         if value.get("kind") == LIST_LITERAL_KIND:
             return fields | {"values": [_normalize_node(item, omitted_keys) for item in value["values"]]}
         return {key: _normalize_node(item, omitted_keys) for key, item in fields.items()}

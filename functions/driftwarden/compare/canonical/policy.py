@@ -75,7 +75,9 @@ def normalize_policy(value: Mapping[str, Any], context: PolicyContext = DEFAULT_
 def get_statements(value: Mapping[str, Any]) -> list[Any]:
     """Return a policy's statements as a list, even if `Statement` is a single object."""
     entries = value["Statement"]
-    return entries if isinstance(entries, list) else [entries]
+    if isinstance(entries, list):
+        return entries
+    return [entries]
 
 
 def omits_resource(statement: Mapping[str, Any]) -> bool:
@@ -86,11 +88,9 @@ def omits_resource(statement: Mapping[str, Any]) -> bool:
 def _normalize_statement(statement: Mapping[str, Any], context: PolicyContext) -> dict[str, Any]:
     normalized: dict[str, Any] = {}
     for key, value in statement.items():
-        if (
-            value is None
-            or (key in ("Sid", "Condition") and not value)
-            or _is_generated_sid(key, value, context)
-        ):
+        if value is None or (key in ("Sid", "Condition") and not value):
+            continue
+        if _is_generated_sid(key, value, context):
             continue
         if key == "Resource" and _is_attached_resource(value, context.resource_arn):
             continue
@@ -128,15 +128,20 @@ def _is_attached_resource(value: Any, resource_arn: re.Pattern[str] | None) -> b
 def _normalize_element(key: str, item: Any, context: PolicyContext) -> Any:
     """Normalize one action or resource. `key` is one of `SET_ELEMENTS`."""
     if key.endswith("Action"):
-        return item.lower() if _is_plain_text(item) else item
+        if not _is_plain_text(item):
+            return item
+        return item.lower()
     prefix = context.api_arn_prefix
-    return prefix.sub(RELATIVE_API_PREFIX, item, count=1) if prefix and isinstance(item, str) else item
+    if prefix and isinstance(item, str):
+        return prefix.sub(RELATIVE_API_PREFIX, item, count=1)
+    return item
 
 
 def _to_unique_list(value: Any) -> list[Any]:
-    items = value if isinstance(value, list) else [value]
+    if not isinstance(value, list):
+        return [value]
     unique: list[Any] = []
-    for item in items:
+    for item in value:
         if item is UNKNOWN or item not in unique:
             unique.append(item)
     return unique
@@ -149,14 +154,21 @@ def _is_plain_text(item: Any) -> bool:
 def _normalize_principal(value: Any, context: PolicyContext) -> Any:
     if isinstance(value, Marker):
         return value
-    by_kind = value if isinstance(value, Mapping) else {"AWS": value}
+    by_kind = value
+    if not isinstance(value, Mapping):
+        by_kind = {"AWS": value}
+
     normalized: dict[str, UnorderedList] = {}
     for kind, items in by_kind.items():
         for item in _to_unique_list(items):
-            arn = context.aliases.get(item) if isinstance(item, str) else None
-            principals = normalized.setdefault(kind if arn is None else "AWS", UnorderedList())
-            name = item if arn is None else arn
-            name = normalize_account_principal(name) if _is_plain_text(name) else name
+            if isinstance(item, str) and item in context.aliases:
+                principals = normalized.setdefault("AWS", UnorderedList())
+                name: Any = context.aliases[item]
+            else:
+                principals = normalized.setdefault(kind, UnorderedList())
+                name = item
+            if _is_plain_text(name):
+                name = normalize_account_principal(name)
             if name is UNKNOWN or name not in principals:
                 principals.append(name)
     return normalized | {kind: UNKNOWN for kind, items in by_kind.items() if _is_unknown_list(items, context)}
@@ -165,16 +177,22 @@ def _normalize_principal(value: Any, context: PolicyContext) -> Any:
 def _normalize_condition(keys: Any, context: PolicyContext) -> Any:
     if not isinstance(keys, Mapping):
         return keys
-    return {
-        key.lower(): value
-        if _is_unknown_list(value, context)
-        else UnorderedList(_to_unique_list([_stringify(item) for item in _to_unique_list(value)]))
-        for key, value in keys.items()
-    }
+    normalized = {}
+    for key, value in keys.items():
+        if _is_unknown_list(value, context):
+            normalized[key.lower()] = value
+        else:
+            texts = [_stringify(item) for item in _to_unique_list(value)]
+            normalized[key.lower()] = UnorderedList(_to_unique_list(texts))
+    return normalized
 
 
 def _stringify(item: Any) -> Any:
     """Convert booleans and numbers to strings, as IAM does for condition values."""
     if isinstance(item, bool):
-        return "true" if item else "false"
-    return str(item) if isinstance(item, int | float) else item
+        if item:
+            return "true"
+        return "false"
+    if not isinstance(item, int | float):
+        return item
+    return str(item)

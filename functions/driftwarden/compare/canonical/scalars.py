@@ -8,37 +8,43 @@ from decimal import Decimal, InvalidOperation
 from typing import Any
 
 SEPARATOR = re.compile(r"(?<=[A-Za-z0-9])[-_](?=[A-Za-z])")
+"""A `-` or `_` between two words, as in `lowest-price`, but not before a digit, as in `TLS_1`."""
 NUMERIC_TYPES = frozenset({"number", "integer"})
 
 
 def stringify_scalar(value: Any) -> Any:
     """Convert a number or boolean to the string that AWS stores. Return other values unchanged."""
     if isinstance(value, bool):
-        return "true" if value else "false"
+        if value:
+            return "true"
+        return "false"
     if isinstance(value, int):
         return str(value)
     if isinstance(value, float):
-        return str(int(value)) if value.is_integer() else repr(value)
+        if value.is_integer():
+            return str(int(value))
+        return repr(value)
     return value
 
 
-def matches_float_repr(state: Any, aws: Any) -> bool:
+def matches_float_repr(expected: Any, actual: Any) -> bool:
     """Return whether one value is a float and the other its repr, as with the versions 5.0 and "5.0"."""
-    return (isinstance(state, float) and repr(state) == aws) or (
-        isinstance(aws, float) and repr(aws) == state
-    )
+    if isinstance(expected, float):
+        return bool(repr(expected) == actual)
+    return isinstance(actual, float) and repr(actual) == expected
 
 
-def is_equal_as_type(state: str, aws: str, kinds: tuple[str, ...]) -> bool:
+def is_equal_as_type(expected: str, actual: str, kinds: tuple[str, ...]) -> bool:
     """Compare two strings as the schema's type: `60.0` equals `60`, and `True` equals `true`."""
     if "string" not in kinds and NUMERIC_TYPES & set(kinds):
-        left, right = _parse_number(state), _parse_number(aws)
-        return (
-            left is not None
-            and right is not None
-            and (left == right or _to_float32(left) == _to_float32(right))
-        )
-    return kinds == ("boolean",) and state.lower() == aws.lower() and aws.lower() in ("true", "false")
+        left = _parse_number(expected)
+        right = _parse_number(actual)
+        if left is None or right is None:
+            return False
+        return left == right or _to_float32(left) == _to_float32(right)
+    return (
+        kinds == ("boolean",) and expected.lower() == actual.lower() and actual.lower() in ("true", "false")
+    )
 
 
 def normalize_enum_value(text: str) -> str:

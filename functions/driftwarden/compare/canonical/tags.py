@@ -39,11 +39,15 @@ def normalize_tags(value: Any) -> NormalizedTags | None:
     for key, text, extra_fields in pairs:
         if not isinstance(key, str) or key in normalized:
             return None
-        normalized[key] = ("" if text is None else stringify_scalar(text), extra_fields)
+        if text is None:
+            normalized[key] = ("", extra_fields)
+        else:
+            normalized[key] = (stringify_scalar(text), extra_fields)
     return normalized
 
 
 def _parse_entry(item: Any) -> tuple[Any, Any, Any] | None:
+    """Return the key, the value and the extra fields of a list element, or None if it is not a tag."""
     if not isinstance(item, Mapping):
         return None
     for key, value in TAG_FIELD_NAMES:

@@ -5,12 +5,17 @@ from __future__ import annotations
 import re
 from datetime import UTC, datetime
 
-UNITS = re.compile(r"(\d*\.?\d+)\s*(vcpu|gb)", re.IGNORECASE)
-EPOCH = re.compile(r"1\d{9}(?:\.0+|000)?")
-RATE = re.compile(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
-ISO = re.compile(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
-OCTAL = re.compile(r"\\([0-3][0-7]{2})")
-MINUTES = {"minute": 1, "hour": 60, "day": 1440}
+_TASK_SIZE = re.compile(r"(\d*\.?\d+)\s*(vcpu|gb)", re.IGNORECASE)
+"""`.5 vCPU` or `2GB`."""
+_EPOCH_TIME = re.compile(r"1\d{9}(?:\.0+|000)?")
+"""Whole seconds since 1970: `1735689600`, `1735689600.0` or, in milliseconds, `1735689600000`."""
+_RATE_EXPRESSION = re.compile(r"rate\(\s*(\d+)\s+(minute|hour|day)s?\s*\)")
+"""`rate(5 minutes)`."""
+_ISO_TIME = re.compile(r"\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,6})?)?(Z|[+-]\d{2}:?\d{2})?)?")
+"""`2025-01-31`, `2025-01-31T08:15` or `2025-01-31T08:15:00.250+01:00`."""
+_OCTAL_ESCAPE = re.compile(r"\\([0-3][0-7]{2})")
+r"""`\052`, which stands for `*`."""
+_MINUTES_PER_UNIT = {"minute": 1, "hour": 60, "day": 1440}
 
 
 def is_version_prefix(declared: str, live: str) -> bool:
@@ -24,27 +29,33 @@ def is_version_prefix(declared: str, live: str) -> bool:
 
 def normalize_schedule(text: str) -> str:
     """Convert a rate expression to minutes: `rate(1 hour)` -> `rate(60)`. Other strings are unchanged."""
-    match = RATE.fullmatch(text.strip())
-    return f"rate({int(match[1]) * MINUTES[match[2]]})" if match else text
+    match = _RATE_EXPRESSION.fullmatch(text.strip())
+    if not match:
+        return text
+    return f"rate({int(match[1]) * _MINUTES_PER_UNIT[match[2]]})"
 
 
 def normalize_timestamp(text: str) -> str:
     """Convert an ISO 8601 date or time, or an epoch time, to ISO 8601 in UTC."""
-    if EPOCH.fullmatch(text) is not None:
+    if _EPOCH_TIME.fullmatch(text) is not None:
         return datetime.fromtimestamp(int(text[:10]), UTC).isoformat()
-    if ISO.fullmatch(text) is None:
+    if _ISO_TIME.fullmatch(text) is None:
         return text
     try:
         timestamp = datetime.fromisoformat(text)
     except ValueError:
         return text
-    return (timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)).astimezone(UTC).isoformat()
+    if not timestamp.tzinfo:
+        timestamp = timestamp.replace(tzinfo=UTC)
+    return timestamp.astimezone(UTC).isoformat()
 
 
 def normalize_task_size(text: str) -> str:
     """Convert to CPU units or MiB: `.5 vCPU` -> `512`, `2GB` -> `2048` (Amazon ECS, "Task size")."""
-    match = UNITS.fullmatch(text.strip())
-    return f"{float(match[1]) * 1024:.0f}" if match else text
+    match = _TASK_SIZE.fullmatch(text.strip())
+    if not match:
+        return text
+    return f"{float(match[1]) * 1024:.0f}"
 
 
 def strip_https_prefix(text: str) -> str:
@@ -79,4 +90,4 @@ def normalize_dns_name(text: str) -> str:
 
     See the Route 53 API reference, "DNS domain name format".
     """
-    return OCTAL.sub(lambda match: chr(int(match.group(1), 8)), text).rstrip(".").lower()
+    return _OCTAL_ESCAPE.sub(lambda match: chr(int(match.group(1), 8)), text).rstrip(".").lower()

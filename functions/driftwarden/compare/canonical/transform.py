@@ -23,15 +23,15 @@ _EVALUATION_LOCK: Final = Lock()
 """Evaluation stores its input on the compiled expression, which all threads share."""
 
 
-def matches_transform(expressions: Iterable[str], scope: Any, aws: Any) -> bool:
+def matches_transform(expressions: Iterable[str], scope: Any, actual: Any) -> bool:
     """Return whether any expression, evaluated on `scope`, equals the live value.
 
     Results are not treated as regular expressions, and a missing live value never matches.
     """
-    if aws is ABSENT or aws is None:
+    if actual is ABSENT or actual is None:
         return False
     json_scope = prune(scope, _is_json)
-    return any(_evaluate(expression, json_scope) == aws for expression in expressions)
+    return any(_evaluate(expression, json_scope) == actual for expression in expressions)
 
 
 @cache

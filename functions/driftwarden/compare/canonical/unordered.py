@@ -11,7 +11,7 @@ EqualityCheck = Callable[[Any, Any], bool]
 
 
 def find_unmatched(
-    state: Sequence[Any], aws: Sequence[Any], is_equal: EqualityCheck
+    expected: Sequence[Any], actual: Sequence[Any], is_equal: EqualityCheck
 ) -> tuple[list[Any], list[Any]]:
     """Pair equivalent elements of two lists and return the unpaired ones.
 
@@ -19,19 +19,20 @@ def find_unmatched(
     UNKNOWN can match several others.
 
     Args:
-        state: Baseline elements.
-        aws: Live elements.
+        expected: Baseline elements.
+        actual: Live elements.
         is_equal: Called with a baseline element and a live element.
 
     Returns:
         The unpaired baseline elements and the unpaired live elements.
     """
-    left, right = diff_lists(state, aws)
-    matches: dict[int, int] = {}
+    expected_rest, live_rest = diff_lists(expected, actual)
+    matches: dict[int, int] = {}  # From an index of `live_rest` to an index of `expected_rest`.
 
     def try_match(index: int, visited: set[int]) -> bool:
-        for candidate, value in enumerate(right):
-            if candidate in visited or not is_equal(left[index], value):
+        """Pair one expected element. It can take another's partner if that one finds a new partner."""
+        for candidate, value in enumerate(live_rest):
+            if candidate in visited or not is_equal(expected_rest[index], value):
                 continue
             visited.add(candidate)
             if candidate not in matches or try_match(matches[candidate], visited):
@@ -39,5 +40,5 @@ def find_unmatched(
                 return True
         return False
 
-    unpaired = [left[index] for index in range(len(left)) if not try_match(index, set())]
-    return unpaired, [value for index, value in enumerate(right) if index not in matches]
+    unpaired = [expected_rest[index] for index in range(len(expected_rest)) if not try_match(index, set())]
+    return unpaired, [value for index, value in enumerate(live_rest) if index not in matches]

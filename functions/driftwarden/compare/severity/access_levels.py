@@ -38,9 +38,11 @@ def find_access_level(statement: Statement) -> AccessLevel:
 @lru_cache(maxsize=4096)
 def _match_level(pattern: str) -> AccessLevel:
     service, _, action = pattern.partition(":")
-    groups = enumerate(_load_table().get(service, ()))
-    levels = (level for level, names in groups if any(fnmatchcase(name, action) for name in names.split()))
-    return AccessLevel(max(levels, default=AccessLevel.UNKNOWN))
+    levels = []
+    for level, names in enumerate(_load_table().get(service, ())):
+        if any(fnmatchcase(name, action) for name in names.split()):
+            levels.append(AccessLevel(level))
+    return max(levels, default=AccessLevel.UNKNOWN)
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Rate a difference in which another AWS account newly appears."""
+"""Rate a difference in which another AWS account newly appears, as when a rule gets a foreign target."""
 
 from __future__ import annotations
 
@@ -30,25 +30,25 @@ _FOREIGN_ACCOUNT: Final = build_severity(
 _MEMBER_ACCOUNT: Final = build_severity(
     "A-MEMBER", SeverityLevel.HIGH, "another account of the organization receives data"
 )
-_DESTINATIONS: Final = (
-    (
-        re.compile(r"destination|target|subscription|endpoint|notification|action|topic|stream|firehose|log"),
-        re.compile(r"arn:[\w-]+:(?:backup|events|firehose|kinesis|logs|sns|sqs):[^\s,]+"),
-    ),
-    (
-        re.compile(r"destination|subscription|notification|^targets\b|^endpoint$"),
-        re.compile(r"arn:[\w-]+:(?:kms:|s3:|lambda:[^:]+:\d+:function:)[^\s,]+|\d{12}"),
-    ),
+_DELIVERY_PATH: Final = re.compile(
+    r"destination|target|subscription|endpoint|notification|action|topic|stream|firehose|log"
 )
-"""Patterns of a path and a value that together name where data is sent.
-
-The second pair needs a plainer path, because a function can also be an authorizer, and a key can be revoked.
-"""
+"""A lowercase path that may name where data is sent, such as `alarmactions`."""
+_DELIVERY_ARN: Final = re.compile(r"arn:[\w-]+:(?:backup|events|firehose|kinesis|logs|sns|sqs):[^\s,]+")
+"""A resource that can only receive data, such as `arn:aws:sns:eu-west-1:111122223333:alerts`."""
+_EXPLICIT_DELIVERY_PATH: Final = re.compile(r"destination|subscription|notification|^targets\b|^endpoint$")
+"""A lowercase path that certainly names where data is sent, such as `targets.arn`."""
+_MULTIPURPOSE_ID: Final = re.compile(r"arn:[\w-]+:(?:kms:|s3:|lambda:[^:]+:\d+:function:)[^\s,]+|\d{12}")
+"""A key, bucket, function or account. A function can also be an authorizer, and a key can be revoked."""
+_DESTINATIONS: Final = ((_DELIVERY_PATH, _DELIVERY_ARN), (_EXPLICIT_DELIVERY_PATH, _MULTIPURPOSE_ID))
+"""Patterns of a path and a value that together name where data is sent."""
 _OTHER_USE: Final = re.compile(r"(?<!re)source|variables|environment")
+"""A path that is never only a destination, such as `eventsourcearn`."""
+
 _EMBEDDED_ACCOUNT: Final = re.compile(
-    r"arn:[\w*-]+:[\w*-]+:[\w*-]*:(\d{12}):"
-    r"|\b(\d{12})\.dkr[.-]ecr"  # An image
-    r"|\b(?:sqs|queue)\.(?:[\w-]+\.)?amazonaws\.com(?:\.cn)?/(\d{12})/"
+    r"arn:[\w*-]+:[\w*-]+:[\w*-]*:(\d{12}):"  # arn:aws:iam::111122223333:
+    r"|\b(\d{12})\.dkr[.-]ecr"  # An image: 111122223333.dkr.ecr
+    r"|\b(?:sqs|queue)\.(?:[\w-]+\.)?amazonaws\.com(?:\.cn)?/(\d{12})/"  # queue.amazonaws.com/111122223333/
 )
 _ACCOUNT: Final = re.compile(r"(\d{12}|o-[a-z0-9]+)(?:/.*)?")
 """An account or organization id. It counts only under a field whose name says that it is one."""
@@ -80,28 +80,46 @@ def escalate_foreign_account(
         or _LABEL_FIELD.fullmatch(str(difference.path[0]))
     ):
         return severity
-    live, field = to_plain_text(difference.live), str(difference.path[-1])
+    live = to_plain_text(difference.live)
+    field = str(difference.path[-1])
     if severity.level is SeverityLevel.LOW and severity.rule in _GRANT_RULES:
         # A Deny that exempts only another account locks the owner out. An organization may be the owner's.
-        exempt = (
-            pair for item in extract_statements(live) if not is_allow(item) for pair in iter_exemptions(item)
-        )
-        live = [{key: values} for key, values in exempt if "org" not in key]
+        live = _list_exempted(live)
+
     foreign = {*_find_accounts(live, field)}.difference(trusted)
+    if not foreign:
+        return severity
     whole = difference.parent or difference
-    new = foreign and foreign.difference(_find_accounts(to_plain_text(whole.expected), str(whole.path[-1])))
+    known = _find_accounts(to_plain_text(whole.expected), str(whole.path[-1]))
+    new = foreign.difference(known)
     if not new:
         return severity
     # The key of a child or an element is a name that the editor chose.
-    path = whole.path[:1] if difference.kind is Kind.ADDITION else whole.path
-    others = _find_accounts(_drop_destinations(live, ".".join(map(str, path))), field)
-    is_internal = new.isdisjoint(others) and new.issubset(list_members())
-    return replace(_MEMBER_ACCOUNT if is_internal else _FOREIGN_ACCOUNT, controls=severity.controls)
+    path = whole.path
+    if difference.kind is Kind.ADDITION:
+        path = path[:1]
+    with_other_access = _find_accounts(_drop_destinations(live, ".".join(map(str, path))), field)
+    if new.isdisjoint(with_other_access) and new.issubset(list_members()):
+        return replace(_MEMBER_ACCOUNT, controls=severity.controls)
+    return replace(_FOREIGN_ACCOUNT, controls=severity.controls)
+
+
+def _list_exempted(policy: Any) -> list[dict[str, Any]]:
+    """Return `{key: values}` for the callers that a policy's Deny statements exempt, except organizations."""
+    exempted = []
+    for statement in extract_statements(policy):
+        if is_allow(statement):
+            continue
+        for key, values in iter_exemptions(statement):
+            if "org" not in key:
+                exempted.append({key: values})
+    return exempted
 
 
 def _drop_destinations(value: Any, path: str) -> Any:
     """Return a value without the identifiers of what it sends data to. A policy statement stays whole."""
-    value, path = try_parse_json(value), path.lower()
+    value = try_parse_json(value)
+    path = path.lower()
     if _OTHER_USE.search(path) or (isinstance(value, Mapping) and "Effect" in value):
         return value
     if isinstance(value, Mapping):
@@ -109,7 +127,9 @@ def _drop_destinations(value: Any, path: str) -> Any:
     if isinstance(value, list | tuple):
         return [_drop_destinations(item, path) for item in value]
     is_destination = any(name.search(path) and form.fullmatch(str(value)) for name, form in _DESTINATIONS)
-    return None if is_destination else value
+    if is_destination:
+        return None
+    return value
 
 
 def _iter_grantees(statement: Statement) -> Iterator[tuple[str, Any]]:
@@ -122,6 +142,7 @@ def _iter_grantees(statement: Statement) -> Iterator[tuple[str, Any]]:
 
 
 def _find_accounts(value: Any, field: str) -> Iterator[str]:
+    """Yield the account and organization ids in a value. `field` is the name under which it stands."""
     if _LABEL_FIELD.fullmatch(field):
         return
     value = try_parse_json(value)
@@ -135,7 +156,8 @@ def _find_accounts(value: Any, field: str) -> Iterator[str]:
     elif isinstance(value, list | tuple):
         for item in value:
             yield from _find_accounts(item, field)
-    elif (match := _ACCOUNT.fullmatch(str(value))) and _ACCOUNT_FIELD.search(field):
-        yield match[1]
+    elif _ACCOUNT.fullmatch(str(value)) and _ACCOUNT_FIELD.search(field):
+        account, _, _ = str(value).partition("/")  # An organization id can have a path of units.
+        yield account
     else:
         yield from map("".join, _EMBEDDED_ACCOUNT.findall(str(value)))

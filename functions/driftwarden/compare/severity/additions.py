@@ -24,12 +24,14 @@ def classify_addition(collection: ChildCollection, child: Child) -> Severity:
         collection: The kind of child. Its severity applies unless it is public or only denies access.
         child: An item of the service's list response, or a policy document or statement.
     """
-    statements = extract_statements(child) if "Statement" in child or "Effect" in child else []
-    if any(map(is_public, statements)) or (statements and not any(map(is_allow, statements))):
-        policy_type = next((declaration.resource_type for declaration in collection.declared_by), "")
-        return min(
-            classify_policies(policy_type, (), ABSENT, child) or (), key=lambda rated: rated.level.rank
-        )
+    if "Statement" in child or "Effect" in child:
+        statements = extract_statements(child)
+        only_denies = bool(statements) and not any(map(is_allow, statements))
+        if only_denies or any(map(is_public, statements)):
+            policy_type = next((declaration.resource_type for declaration in collection.declared_by), "")
+            severities = classify_policies(policy_type, (), ABSENT, child) or []
+            return min(severities, key=lambda severity: severity.level.rank)
+
     if child.get("RuleAction") == "deny":
         return _DENYING_CHILD
     if collection.is_public and collection.is_public(child):

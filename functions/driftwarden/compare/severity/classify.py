@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
-from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
+from driftwarden.compare.rules import to_pattern
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import (
@@ -28,7 +28,7 @@ from driftwarden.compare.severity.security_groups import classify_acl_entry, cla
 from driftwarden.compare.severity.size import rate_size
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.trails import classify_selectors
-from driftwarden.compare.severity.values import LABELS, is_masked, is_unset
+from driftwarden.compare.severity.values import LABELS, is_masked, is_unset, to_list
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
@@ -55,7 +55,12 @@ _TAG_CONDITIONS: Final = (
 )
 _ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
 """Policies, traffic rules and code, which are rated by their contents instead of a rule for their path."""
-_SAFEST: Final = {r"(?i:true|enabled?)|[A-Z_]+": "OFF", r"[A-Z_]+": "REQUIRED", r"\d+": 1e9, r"[\[{].*": "{}"}
+_SAFEST: Final = {
+    re.compile(r"(?i:true|enabled?)|[A-Z_]+", re.DOTALL): "OFF",  # A switch that is on, or a keyword
+    re.compile(r"[A-Z_]+", re.DOTALL): "REQUIRED",  # A keyword, such as OPTIONAL
+    re.compile(r"\d+", re.DOTALL): 1e9,  # A number
+    re.compile(r"[\[{].*", re.DOTALL): "{}",  # A JSON document
+}
 """Values to assume for a masked expected value, by a pattern for the live value.
 
 The worst rating counts. For example, a retention period of 7 days is also rated as a change from 1e9 days.
@@ -104,9 +109,11 @@ class StackClassifier:
 
     def rate_gap(self, record: ResourceState, path: Path) -> SeverityLevel:
         """Return the highest level that an edit at an uncompared path could have, judging by its names."""
-        levels = [SeverityLevel.CRITICAL] if _ACCESS_PATH.search(".".join(map(str, path))) else []
+        levels = []
+        if _ACCESS_PATH.search(".".join(map(str, path))):
+            levels.append(SeverityLevel.CRITICAL)
         for leaf, _ in iter_leaves(get_value(record.properties, path), path):
-            pattern = tuple("*" if isinstance(step, int) else step for step in leaf)
+            pattern = to_pattern(leaf)
             levels += (rule.level for rule in get_rules_for_path(record.resource_type, pattern))
         return min(levels, key=lambda level: level.rank, default=_DEFAULT_SEVERITY.level)
 
@@ -130,35 +137,62 @@ def classify_change(
         declared: The resource's baseline, needed for standalone traffic rules and session policies.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
-    if change.path[1:] and (
-        children := get_type_rules(resource_type).defined_children.get(str(change.path[0]))
-    ):
-        if not change.path[2:] and change.live is ABSENT:
-            return classify_deletion(children.resource_type)
-        change, resource_type = replace(change, path=change.path[2:], parent=None), children.resource_type
+    if len(change.path) > 1:
+        # The path of a child is its collection, its name, and then the child's own property.
+        children = get_type_rules(resource_type).defined_children.get(str(change.path[0]))
+        if children:
+            child_path = change.path[2:]
+            if not child_path and change.live is ABSENT:
+                return classify_deletion(children.resource_type)
+            change = replace(change, path=child_path, parent=None)
+            resource_type = children.resource_type
     if "Statement" in change.path[:-1]:
-        # A principal or an action means nothing without the rest of its statement.
-        path = change.path[: change.path.index("Statement")]
-        document, inner = get_value(declared, path), change.path[len(path) :]
-        before, after = (replace_value(document, inner, side) for side in (change.expected, change.live))
-        change = Difference(path=path, expected=before, live=after)
+        change = _expand_to_policy(change, declared)
     change = prepare_change(change, resource_type)
-    is_label = change.path and change.path[0] in LABELS
-    severities = None if is_label else classify_access_change(change, resource_type, declared or {})
+
+    severities = None
+    is_label = bool(change.path) and change.path[0] in LABELS
+    if not is_label:
+        severities = classify_access_change(change, resource_type, declared or {})
     if severities is None:
-        leaves = split_change(fill_default(change, resource_type))
-        sizes = [rate_size(part, resource_type) for leaf in leaves for part in (leaf, *split_document(leaf))]
-        leaves += [
-            replace(leaf, before=safe)
-            for leaf in leaves
-            for form, safe in _SAFEST.items()
-            if is_masked(leaf.before) and re.fullmatch(form, str(leaf.after), re.DOTALL)
-        ]
-        severities = [*(classify_leaf(leaf, resource_type) for leaf in leaves), *filter(None, sizes)]
-        if TAGS_RULE.severity in severities and _get_tag_keys(change) & {key.lower() for key in access_tags}:
-            severities.append(_ACCESS_TAG)
-    worst = min(severities or [_DEFAULT_SEVERITY], key=_get_rank)
+        severities = _classify_leaves(change, resource_type, access_tags)
+
+    worst = min(severities, key=_get_rank, default=_DEFAULT_SEVERITY)
     return replace(worst, controls=filter_controls(worst.controls, resource_type))
+
+
+def _expand_to_policy(change: Difference, declared: Properties | None) -> Difference:
+    """Return a change of the whole policy. A principal or action means nothing without its statement."""
+    path = change.path[: change.path.index("Statement")]
+    document = get_value(declared, path)
+    inner = change.path[len(path) :]
+    before = replace_value(document, inner, change.expected)
+    after = replace_value(document, inner, change.live)
+    return Difference(path=path, expected=before, live=after)
+
+
+def _classify_leaves(change: Difference, resource_type: str, access_tags: frozenset[str]) -> list[Severity]:
+    """Rate each changed value by its rules, by its size, and by whether access depends on it."""
+    leaves = split_change(fill_default(change, resource_type))
+    severities = [classify_leaf(leaf, resource_type) for leaf in (*leaves, *_iter_assumed_changes(leaves))]
+
+    for leaf in leaves:
+        for part in (leaf, *split_document(leaf)):
+            if by_size := rate_size(part, resource_type):
+                severities.append(by_size)
+
+    if TAGS_RULE.severity in severities and _get_tag_keys(change) & {key.lower() for key in access_tags}:
+        severities.append(_ACCESS_TAG)
+    return severities
+
+
+def _iter_assumed_changes(leaves: Iterable[LeafChange]) -> Iterator[LeafChange]:
+    """Yield each change from a masked value as a change from the safest values that the mask could hide."""
+    for leaf in leaves:
+        if is_masked(leaf.before):
+            for pattern, safest in _SAFEST.items():
+                if pattern.fullmatch(str(leaf.after)):
+                    yield replace(leaf, before=safest)
 
 
 def prepare_change(change: Difference, resource_type: str) -> Difference:
@@ -167,24 +201,35 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
     An attribute becomes its bare value. Another list element becomes the expected list with only that element
     changed, because a rule or policy is rated by the access that it adds to the others.
     """
-    path, before, after = change.path, change.expected, change.live
+    path = change.path
+    before = change.expected
+    after = change.live
     prop = get_property(resource_type, path[:-1])
     if prop.declared_kind is ComparisonKind.ATTRIBUTES:
-        before, after = unwrap_pair(before), unwrap_pair(after)
+        before = unwrap_pair(before)
+        after = unwrap_pair(after)
     elif is_list_element(prop, before) or is_list_element(prop, after):
-        others = [
-            item for item in list_or_empty(change.parent and change.parent.expected) if item is not before
-        ]
+        others = []
+        if change.parent:
+            others = [item for item in list_or_empty(change.parent.expected) if item is not before]
         path = path[:-1]
-        before, after = (others if side is ABSENT else [*others, side] for side in (before, after))
+        before = _add_if_present(others, before)
+        after = _add_if_present(others, after)
     return replace(change, path=path, expected=to_plain_text(before), live=to_plain_text(after))
+
+
+def _add_if_present(elements: list[Any], element: Any) -> list[Any]:
+    if element is ABSENT:
+        return elements
+    return [*elements, element]
 
 
 def fill_default(change: Difference, resource_type: str) -> Difference:
     """Compare an undeclared setting with its default, so that turning off a default protection is seen."""
     if change.expected is not ABSENT or not change.path or isinstance(change.live, list):
         return change
-    prop, live = get_property(resource_type, change.path), replace_value({}, change.path, change.live)
+    prop = get_property(resource_type, change.path)
+    live = replace_value({}, change.path, change.live)
     default = prop.get_default({}, live)
     if isinstance(default, Mapping) and isinstance(change.live, Mapping):
         return replace(change, expected={key: default[key] for key in change.live if key in default})
@@ -196,11 +241,10 @@ def fill_default(change: Difference, resource_type: str) -> Difference:
 def _explain_mismatch(change: Difference, severity: Severity) -> Severity:
     if change.kind is not Kind.TEMPLATE_MISMATCH:
         return severity
-    cause = (
-        "a deploy captured earlier drift"
-        if change.seen_as_drift
-        else "not seen as drift, so cdkd may have failed to apply it"
-    )
+    if change.seen_as_drift:
+        cause = "a deploy captured earlier drift"
+    else:
+        cause = "not seen as drift, so cdkd may have failed to apply it"
     return replace(severity, reason=f"{severity.reason} (template mismatch: {cause})")
 
 
@@ -208,23 +252,28 @@ def classify_access_change(
     change: Difference, resource_type: str, declared: Properties
 ) -> list[Severity] | None:
     """Classify a change to traffic rules, event selectors or policies. Return None for other changes."""
-    name = str(change.path[0]) if change.path else ""
+    name = ""
+    if change.path:
+        name = str(change.path[0])
+
     if resource_type == "AWS::EC2::SecurityGroup" and change.path in _INLINE_RULE_PATHS:
         return _TRAFFIC_CLASSIFIERS[f"AWS::EC2::{name}"](change.expected, change.live)
     if resource_type in _TRAFFIC_CLASSIFIERS and name:
         rule = to_plain_text(declared)
         sides = (replace_value(rule, change.path, side) for side in (change.expected, change.live))
         return _TRAFFIC_CLASSIFIERS[resource_type](*sides)
-    if (
-        resource_type.startswith("AWS::CloudTrail::")
-        and name.endswith("EventSelectors")
-        and not change.path[1:]
-    ):
+    is_selector_list = name.endswith("EventSelectors") and len(change.path) == 1
+    if is_selector_list and resource_type.startswith("AWS::CloudTrail::"):
         return classify_selectors(change.expected, change.live)
-    is_attachment = (resource_type, name) == ("AWS::Organizations::Policy", "TargetIds")
-    classify_policy = classify_targets if is_attachment else partial(classify_first_policy, resource_type)
-    if name and (severities := classify_policy(change, declared)):
-        return severities
+
+    stricter = None
+    if (resource_type, name) == ("AWS::Organizations::Policy", "TargetIds"):
+        stricter = classify_targets(change, declared)
+    elif name:
+        stricter = classify_first_policy(resource_type, change, declared)
+    if stricter:
+        return stricter
+
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
         return classify_managed_policies(resource_type, change)
     return classify_policies(resource_type, change.path, change.expected, change.live)
@@ -237,18 +286,21 @@ def classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
     if stricter := classify_tightening(leaf, resource_type):
         minor = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)]
         severities = minor or [stricter]
-    inferred = (infer_severity(part, resource_type) for part in (leaf, *split_document(leaf)))
-    return min(severities or filter(None, inferred), key=_get_rank, default=_DEFAULT_SEVERITY)
+    if not severities:
+        for part in (leaf, *split_document(leaf)):
+            if inferred := infer_severity(part, resource_type):
+                severities.append(inferred)
+    return min(severities, key=_get_rank, default=_DEFAULT_SEVERITY)
 
 
 def _get_tag_keys(change: Difference) -> set[str]:
     """Return the keys of the changed tags in lowercase, because IAM condition keys ignore case."""
     keys = {str(step) for leaf in split_change(change) for step in leaf.path} - _TAG_STRUCTURE_KEYS
-    before, after = (side if isinstance(side, list) else [side] for side in (change.expected, change.live))
-    changed = [
-        tag for tag in (*before, *after) if isinstance(tag, Mapping) and (tag in before) != (tag in after)
-    ]
-    keys |= {str(tag[name]) for tag in changed for name, _ in TAG_FIELD_NAMES if name in tag}
+    before = to_list(change.expected)
+    after = to_list(change.live)
+    for tag in (*before, *after):
+        if isinstance(tag, Mapping) and (tag in before) != (tag in after):
+            keys.update(str(tag[key_field]) for key_field, _ in TAG_FIELD_NAMES if key_field in tag)
     return {key.lower() for key in keys}
 
 

@@ -1,7 +1,8 @@
 """Decide whether a revert's write could undo containment, such as a closed port or a disabled key.
 
-The write is rated as if it were an edit. It has no concern only if the rating shows that it is stricter, or
-if it changes a tag, a description or a plain setting.
+An `edit` is the drift, from the expected to the live value. The `write` is its reverse. The write is rated as
+if it were an edit. It has no concern only if the rating shows that it is stricter, or if it changes a tag, a
+description or a plain setting.
 """
 
 from __future__ import annotations
@@ -39,26 +40,28 @@ from driftwarden.resources.spec.siblings import list_or_empty
 _ACCESS_RULE: Final = re.compile(
     r"[API]-(?!LOCKOUT|DNS|CF-ORIGIN)|G-(?:PUBLIC|EXPOSE|ACCESS)|B-(?:LAMROLE|VPC|EXEC)"
 )
-"""Ids of the rules about who or what can reach a resource."""
+"""Ids of the rules about who or what can reach a resource, such as `A-ADMIN` or `G-PUBLIC`."""
 _OFF_RULES: Final = ("B-SCHED", "E-KMS-OFF", "G-OFF")
 """Ids of the rules that match when a resource is switched off."""
 _LIMIT: Final = compile_words(
     "throttl[a-z]* limit concurren[a-z]* quota weight validity expir[a-z]* session max_(?:size|connections)"
 )
+"""Limits that a responder may lower, such as `reserved_concurrent_executions`."""
 _TUNING: Final = compile_words(
     "seconds delay timeout ttl threshold retry retries window class operator health_check insights tracing "
     "schedule_expression$ missing_data log_level$"
 )
+"""Plain settings, such as `visibility_timeout`."""
 _SELECTION: Final = compile_words(
     "filters? filtering conditions? patterns? (?<!check_)ports? suspended paused? require[a-z]* versions? "
     "(?<!element_)(?:status|state) headers? statement mitigation maintenance(?!_window) read_?only "
     "(?<!element_)id$"
 )
-"""Names that select which requests, events or versions are served."""
+"""Names that select which requests, events or versions are served, such as `filter_policy`."""
 _PLAIN_TEXT: Final = re.compile(
     r"(?!.*(?i:secret|pass|token|key))(?:[A-Z]?[a-z]+(?:[-_ ][a-z]+)?\d?|[A-Z_]+)"
 )
-"""One or two words, or a keyword. Other text may be a credential, an address or a program."""
+"""Words (`read-only`) or a keyword (`DEBUG`). Other text may be a credential, an address or a program."""
 _INCIDENT: Final = re.compile(r"(?i)quarantin|isolat|incident|forensic|compromis|lock.?down|legal.?hold")
 
 
@@ -82,9 +85,7 @@ def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Ite
     write = prepare_change(_reverse(_drop_other_additions(edit)), resource_type)
     severities = classify_access_change(write, resource_type, live)
     if severities is None:
-        for leaf in split_change(_reverse(fill_default(_reverse(write), resource_type))):
-            for part in split_document(leaf) or [leaf]:
-                yield from filter(None, [_check_leaf(part, resource_type)])
+        yield from _check_leaves(write, resource_type)
         return
     yield from (_describe(item) for item in severities if item.level is not SeverityLevel.LOW)
     # A REST API without a policy admits every caller, and an absent list of rules can mean AWS's default.
@@ -95,10 +96,28 @@ def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Ite
     if edit.expected is ABSENT and _is_narrower_replacement(edit, resource_type, live):
         yield Concern("it may be the narrower replacement of a declared value")
     # An intruder's wide statement can hide that a declared one was narrowed.
-    old, new = ([*filter(is_allow, extract_statements(side))] for side in (write.expected, write.live))
-    within = [item for item in old if not find_uncovered([item], new)]
-    if within != old and any(item not in new for item in within) and find_uncovered(new, within):
+    if _widens_narrowed_statement(write):
         yield Concern("it widens a statement that was narrowed", reopens_access=True)
+
+
+def _check_leaves(write: Difference, resource_type: str) -> Iterator[Concern]:
+    # Removing an undeclared value restores its default.
+    edit = fill_default(_reverse(write), resource_type)
+    for leaf in split_change(_reverse(edit)):
+        for part in split_document(leaf) or [leaf]:
+            if concern := _check_leaf(part, resource_type):
+                yield concern
+
+
+def _widens_narrowed_statement(write: Difference) -> bool:
+    """Return whether a write allows more than the live policy does without its added grants."""
+    current = list(filter(is_allow, extract_statements(write.expected)))
+    restored = list(filter(is_allow, extract_statements(write.live)))
+    without_additions = [item for item in current if not find_uncovered([item], restored)]
+    if without_additions == current:
+        return False
+    has_edited_statement = any(item not in restored for item in without_additions)
+    return has_edited_statement and bool(find_uncovered(restored, without_additions))
 
 
 def _drop_other_additions(edit: Difference) -> Difference:
@@ -131,7 +150,9 @@ def _is_narrower_replacement(edit: Difference, resource_type: str, live: Propert
 
 
 def _reverse(change: Difference) -> Difference:
-    parent = change.parent and _reverse(change.parent)
+    parent = None
+    if change.parent:
+        parent = _reverse(change.parent)
     return replace(change, expected=change.live, live=change.expected, parent=parent)
 
 
@@ -145,13 +166,21 @@ def _check_leaf(leaf: LeafChange, resource_type: str) -> Concern | None:
     if _INCIDENT.search(f"{leaf.path[1:]}{leaf.before}") and not _INCIDENT.search(str(leaf.after)):
         return Concern("it marks an incident")
     reverse = LeafChange(leaf.path, leaf.after, leaf.before)
-    edit, is_zeroed = classify_leaf(reverse, resource_type), rate_leaf(reverse, resource_type) is ZERO
+    edit = classify_leaf(reverse, resource_type)
+    is_zeroed = rate_leaf(reverse, resource_type) is ZERO
     if is_zeroed or (edit.rule in _OFF_RULES and edit.level is SeverityLevel.HIGH):
         return _SWITCHES_ON
-    is_attack = is_unset(leaf.after) and edit.level.is_at_least(SeverityLevel.HIGH)
-    is_unknown = _is_read_by_application(leaf, resource_type) and not is_attack
-    concern = None if edit.rule == "C-TEXT" else _check_rating(leaf, resource_type)
-    return concern or (UNKNOWN_EFFECT if is_unknown else None)
+
+    is_cosmetic = edit.rule == "C-TEXT"
+    if not is_cosmetic:
+        concern = _check_rating(leaf, resource_type)
+        if concern:
+            return concern
+
+    removes_unsafe_value = is_unset(leaf.after) and edit.level.is_at_least(SeverityLevel.HIGH)
+    if _is_read_by_application(leaf, resource_type) and not removes_unsafe_value:
+        return UNKNOWN_EFFECT
+    return None
 
 
 def _is_read_by_application(leaf: LeafChange, resource_type: str) -> bool:
@@ -163,19 +192,29 @@ def _is_read_by_application(leaf: LeafChange, resource_type: str) -> bool:
 
 
 def _check_rating(leaf: LeafChange, resource_type: str) -> Concern | None:
-    rating, rules = classify_leaf(leaf, resource_type), get_rules_for_path(resource_type, leaf.path)
+    rating = classify_leaf(leaf, resource_type)
+    rules = get_rules_for_path(resource_type, leaf.path)
     if rating.rule == "A-GROUP":
         return UNREAD_GROUP
     stricter = classify_tightening(leaf, resource_type)
-    unranked = [
-        r.id for r in rules if r.level.is_at_least(SeverityLevel.HIGH) and r.when(leaf.before, leaf.after)
-    ]
-    # Medium means that only the names say so. Turning on `PasswordAuthentication` is rated that way too.
-    if stricter and (stricter.level is SeverityLevel.LOW or not (unranked or _switches_on(leaf))):
+    # `_check_leaf` has already applied the rules that have a direction.
+    undirected = []
+    for rule in rules:
+        if rule.level.is_at_least(SeverityLevel.HIGH) and rule.when(leaf.before, leaf.after):
+            undirected.append(rule.id)
+
+    if stricter and stricter.level is SeverityLevel.LOW:
         return None
-    if unranked:
-        return _REPLACES_ACCESS if any(map(_ACCESS_RULE.match, unranked)) else UNKNOWN_EFFECT
-    return _describe(rating) if rating.level.is_at_least(SeverityLevel.HIGH) else _check_setting(leaf)
+    # Medium means that only the names say so. Turning on `PasswordAuthentication` is rated that way too.
+    if stricter and not undirected and not _switches_on(leaf):
+        return None
+    if undirected:
+        if any(map(_ACCESS_RULE.match, undirected)):
+            return _REPLACES_ACCESS
+        return UNKNOWN_EFFECT
+    if rating.level.is_at_least(SeverityLevel.HIGH):
+        return _describe(rating)
+    return _check_setting(leaf)
 
 
 def _switches_on(leaf: LeafChange) -> bool:
@@ -184,15 +223,23 @@ def _switches_on(leaf: LeafChange) -> bool:
 
 def _check_setting(leaf: LeafChange) -> Concern | None:
     """Check a change that is rated neither stricter nor unsafe."""
-    before, after, name = leaf.before, leaf.after, to_snake_case(map(str, leaf.path))
-    is_limit, is_unclear = bool(_LIMIT.search(name)), is_security_setting(leaf, _SELECTION)
+    before = leaf.before
+    after = leaf.after
+    name = to_snake_case(map(str, leaf.path))
+    is_limit = bool(_LIMIT.search(name))
+    is_unclear = is_security_setting(leaf, _SELECTION)
     if _TUNING.search(name) and not (is_limit or is_unclear):
         return None
     if _switches_on(leaf):
         return _SWITCHES_ON._replace(reopens_access=is_limit)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
         return Concern("it raises or removes a limit")
+
+    is_text = is_name(after)
     # A list element or a keyword that is put back can enable a feature, such as a table's stream.
-    is_put_back = is_unset(before) and ("*" in leaf.path or (is_name(after) and "Variables" not in leaf.path))
-    is_opaque = is_name(after) and not _PLAIN_TEXT.fullmatch(after)
-    return UNKNOWN_EFFECT if is_unclear or is_put_back or is_opaque else None
+    is_keyword = is_text and "Variables" not in leaf.path
+    is_put_back = is_unset(before) and ("*" in leaf.path or is_keyword)
+    is_opaque = is_text and not _PLAIN_TEXT.fullmatch(after)
+    if is_unclear or is_put_back or is_opaque:
+        return UNKNOWN_EFFECT
+    return None

@@ -61,17 +61,18 @@ ESCALATION_PATHS: Final = (
 def find_escalations(statements: Sequence[Statement]) -> dict[tuple[str, ...], SeverityLevel]:
     """Return the allowed escalation paths: critical if every action covers all resources, otherwise high."""
     granting = [statement for statement in statements if is_allow(statement)]
-    denied = [
-        statement
-        for statement in statements
-        if not is_allow(statement) and applies_to_all_resources(statement) and "Condition" not in statement
-    ]
+    denies = (statement for statement in statements if not is_allow(statement))
+    denied = [item for item in denies if applies_to_all_resources(item) and "Condition" not in item]
+
     levels_by_path: dict[tuple[str, ...], SeverityLevel] = {}
     for actions in ESCALATION_PATHS:
         levels = [_classify_action(action, granting, denied) for action in actions]
-        if all(levels):
-            everywhere = all(level is SeverityLevel.CRITICAL for level in levels)
-            levels_by_path[actions] = SeverityLevel.CRITICAL if everywhere else SeverityLevel.HIGH
+        if not all(levels):
+            continue
+        if all(level is SeverityLevel.CRITICAL for level in levels):
+            levels_by_path[actions] = SeverityLevel.CRITICAL
+        else:
+            levels_by_path[actions] = SeverityLevel.HIGH
     return levels_by_path
 
 
@@ -79,7 +80,8 @@ def classify_new_escalation(before: Sequence[Statement], after: Sequence[Stateme
     """Return the highest level among added or widened escalation paths, or None if there are none."""
     # A masked resource reads like a wildcard, which would make a new path look old.
     known = [item for item in before if not (is_allow(item) and is_masked(get_resources(item)))]
-    old_paths, new_paths = find_escalations(known), find_escalations(after)
+    old_paths = find_escalations(known)
+    new_paths = find_escalations(after)
     new_levels: Iterable[SeverityLevel] = (
         level
         for actions, level in new_paths.items()
@@ -96,4 +98,6 @@ def _classify_action(
     matching = [statement for statement in granting if matches_action(statement, action)]
     if any(applies_to_all_resources(statement) for statement in matching):
         return SeverityLevel.CRITICAL
-    return SeverityLevel.HIGH if matching else None
+    if not matching:
+        return None
+    return SeverityLevel.HIGH

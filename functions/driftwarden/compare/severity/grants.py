@@ -37,6 +37,7 @@ _OPEN_WITHOUT_POLICY: Final = frozenset(
 and the session policies of CreateProfile and CreateUser).
 """
 _POLICY_PROPERTY: Final = re.compile(r"(?:FileSystem|Session)?Policy(?:Document)?|ManagedPolicyArns")
+"""The properties that hold a policy, such as `PolicyDocument` or `SessionPolicy`."""
 _PUBLIC_CONTROLS: Final = {
     "AWS::SQS::QueuePolicy": "SQS.3",
     "AWS::SNS::TopicPolicy": "SNS.4",
@@ -140,10 +141,13 @@ def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -
         The severities. An empty list if the statements are equivalent, or None if neither value contains a
         statement.
     """
-    recorded, live = extract_statements(before), extract_statements(after)
+    recorded = extract_statements(before)
+    live = extract_statements(after)
     if not recorded and not live:
         is_secret_policy = before == "***" and path and _POLICY_PROPERTY.fullmatch(str(path[-1]))
-        return [_REMOVED_DENY] if is_secret_policy and is_unset(after) else None
+        if is_secret_policy and is_unset(after):
+            return [_REMOVED_DENY]
+        return None
     if not live and resource_type in _OPEN_WITHOUT_POLICY:
         return [_REMOVED_DENY]
     added = find_uncovered(filter(is_allow, live), filter(is_allow, recorded))
@@ -157,13 +161,17 @@ def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -
     else:
         severities = [*_classify_identity_policy(resource_type, recorded, live, added)]
     severities += _classify_removed_denies(recorded, live)
-    lost = find_uncovered(recorded, live) or find_uncovered(live, recorded)
-    return severities or ([_NARROWER] if lost else [])
+    if severities:
+        return severities
+    if find_uncovered(recorded, live) or find_uncovered(live, recorded):
+        return [_NARROWER]
+    return []
 
 
 def classify_managed_policies(resource_type: str, change: Difference) -> list[Severity]:
     """Classify the differences between two lists of managed policy ARNs."""
-    recorded, live = _to_string_set(change.expected), _to_string_set(change.live)
+    recorded = _to_string_set(change.expected)
+    live = _to_string_set(change.live)
     detached = recorded - _to_string_set((change.parent or change).live)
     severities = []
     for arn in live - recorded:
@@ -178,12 +186,15 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
             severities.append(_USER_POLICY)
         else:
             severities.append(_WIDER)
-    is_unrestricted = recorded and not live and resource_type in _OPEN_WITHOUT_POLICY
-    if is_unrestricted or any(
-        _RESTRICTIVE_POLICY_NAME.search(arn.rsplit("/", 1)[-1]) for arn in recorded - live
-    ):
+
+    removed = recorded - live
+    removed_names = (arn.rsplit("/", 1)[-1] for arn in removed)
+    is_unrestricted = bool(recorded) and not live and resource_type in _OPEN_WITHOUT_POLICY
+    if is_unrestricted or any(map(_RESTRICTIVE_POLICY_NAME.search, removed_names)):
         severities.append(_REMOVED_DENY)
-    return severities or ([_NARROWER] if recorded - live else [])
+    if removed and not severities:
+        return [_NARROWER]
+    return severities
 
 
 def _includes_policy(wide: str, narrow: str) -> bool:
@@ -201,29 +212,45 @@ def classify_first_policy(resource_type: str, change: Difference, declared: Prop
     is_unsafe = any(
         is_public(item) or (not is_allow(item) and _denies_everything(item)) for item in statements
     )
-    return [_NARROWER] if all(map(is_unset, policies)) and not is_unsafe else []
+    if all(map(is_unset, policies)) and not is_unsafe:
+        return [_NARROWER]
+    return []
 
 
 def _classify_identity_policy(
     resource_type: str, recorded: Sequence[Statement], live: Sequence[Statement], added: Sequence[Statement]
 ) -> Iterator[Severity]:
+    if not added:
+        return
     if any(_is_admin(statement) for statement in added):
         yield _ADMIN
-    if added and (escalation := classify_new_escalation(recorded, live)):
-        yield _ESCALATION if escalation is _ESCALATION.level else _SCOPED_ESCALATION
+
+    escalation = classify_new_escalation(recorded, live)
+    if escalation is _ESCALATION.level:
+        yield _ESCALATION
+    elif escalation:
+        yield _SCOPED_ESCALATION
+
     for statement in added:
-        level, is_wide = find_access_level(statement), applies_to_all_resources(statement)
-        if level is AccessLevel.METADATA:
-            yield _GRANTS[level]
-        elif any(action.endswith(":*") for action in get_actions(statement)):
-            yield _SERVICE_WILDCARD
-        elif is_wide and level is AccessLevel.READ:
-            yield _DATA_ACCESS
-        elif resource_type == "AWS::IAM::User":
-            yield _USER_POLICY
-        else:
-            severity = _GRANTS[level]
-            yield replace(severity, reason=f"{severity.reason}, on all resources") if is_wide else severity
+        yield _classify_grant(resource_type, statement)
+
+
+def _classify_grant(resource_type: str, statement: Statement) -> Severity:
+    """Rate one Allow statement that was added to an identity policy."""
+    level = find_access_level(statement)
+    severity = _GRANTS[level]
+    is_wide = applies_to_all_resources(statement)
+    if level is AccessLevel.METADATA:
+        return severity
+    if any(action.endswith(":*") for action in get_actions(statement)):
+        return _SERVICE_WILDCARD
+    if is_wide and level is AccessLevel.READ:
+        return _DATA_ACCESS
+    if resource_type == "AWS::IAM::User":
+        return _USER_POLICY
+    if is_wide:
+        return replace(severity, reason=f"{severity.reason}, on all resources")
+    return severity
 
 
 def _is_admin(statement: Statement) -> bool:
@@ -267,10 +294,13 @@ def _classify_resource_policy(
 def _classify_blocked_access(recorded: Sequence[Statement], live: Sequence[Statement]) -> Iterator[Severity]:
     """Rate a resource policy that locks everyone out or stops an audit service from writing."""
     # AWS recommends source conditions on these grants, so adding one does not count as revoking it.
-    granted = [
-        {**item, "Condition": {}} if _SOURCE_CONDITION_KEYS & _get_condition_keys(item) else item
-        for item in live
-    ]
+    granted: list[Statement] = []
+    for statement in live:
+        if _SOURCE_CONDITION_KEYS & _get_condition_keys(statement):
+            granted.append({**statement, "Condition": {}})
+        else:
+            granted.append(statement)
+
     revoked = find_uncovered(filter(is_allow, recorded), granted)
     denied = find_uncovered(filterfalse(is_allow, live), recorded)
     if any(map(_denies_everything, denied)):
@@ -289,15 +319,21 @@ def _denies_everything(statement: Statement) -> bool:
 
 def _classify_public_statement(resource_type: str, statement: Statement) -> Severity:
     if resource_type == "AWS::S3::BucketPolicy":
-        return _PUBLIC_WRITE if find_access_level(statement) > AccessLevel.READ else _PUBLIC_READ
-    control = _PUBLIC_CONTROLS.get(resource_type)
-    return replace(_PUBLIC_POLICY, controls=(control,) if control else ())
+        if find_access_level(statement) > AccessLevel.READ:
+            return _PUBLIC_WRITE
+        return _PUBLIC_READ
+    if control := _PUBLIC_CONTROLS.get(resource_type):
+        return replace(_PUBLIC_POLICY, controls=(control,))
+    return _PUBLIC_POLICY
 
 
 def _classify_trust_policy(recorded: Sequence[Statement], added: Sequence[Statement]) -> Iterator[Severity]:
     for statement in added:
         if has_wildcard_principal(statement):
-            yield _TRUSTS_MATCHING if restricts_callers(statement) else _TRUSTS_ANYONE
+            if restricts_callers(statement):
+                yield _TRUSTS_MATCHING
+            else:
+                yield _TRUSTS_ANYONE
         elif get_principals(statement, "Federated"):
             yield _TRUSTS_FEDERATED
         elif _is_condition_removed(recorded, statement, _TRUST_CONDITION_KEYS):
@@ -320,4 +356,6 @@ def _get_condition_keys(statement: Statement) -> set[str]:
 
 
 def _to_string_set(value: Any) -> set[str]:
-    return {str(item) for item in value} if isinstance(value, list | tuple) else set()
+    if not isinstance(value, list | tuple):
+        return set()
+    return {str(item) for item in value}

@@ -19,23 +19,32 @@ from driftwarden.core.model import Path, Severity, SeverityLevel
 
 
 def compile_words(words: str) -> re.Pattern[str]:
-    """Compile space-separated patterns that each match whole words of a name in snake case."""
+    """Compile space-separated patterns that each match whole words of a name in snake case.
+
+    For example, `"logs? audit$"` matches `access_log_bucket` and `enable_audit`, but not `login`.
+    """
     return re.compile(rf"(?:^|_)(?:{'|'.join(words.split())})(?=_|$)")
 
 
 _WORD: Final = re.compile(r"[A-Z]{2,}s?(?![a-z])|[A-Z]?[a-z]+|\d+")
+"""One word of a name. `CallbackURLs2` has `Callback`, `URLs` and `2`."""
 _SWITCH_NAME: Final = re.compile(r"(?:Is)?Enabled?|Status|State|Mode|Types?|Level")
 """A name that means nothing without the name of its parent."""
 _RESOURCE_SWITCH: Final = re.compile(r"(?:(\w+?)_(?:config_)?)??(?:is_)?(?:enabled?|active|status|state)")
+"""`enabled`, `is_active` or `flow_status`. The group is what is switched: `flow`."""
+_KEYWORD: Final = re.compile(r"[\w:-]{1,32}")
+"""A text that may be an enumeration value, such as `BLOCK` or `aws:kms`."""
 
 _PUBLIC: Final = compile_words(
     "publicly (?:is|from)_public public_(?:access|connectivity) anonymous unauthenticated"
 )
+"""Switches that admit everyone, such as `publicly_accessible`."""
 _EXPOSURE: Final = compile_words(
     "public(?!_keys?) internet external(?!_id) insecure privileged? root_access admin(?:istrator)? "
     "auto_accept cross_account bypass remote_access ssh data_trace docker_access host_network "
     "visible_to_all ignore_(?:client_)?certificate pull_request_preview"
 )
+"""Switches that allow more when they are on, such as `privileged_mode`."""
 _PROTECTION: Final = compile_words(
     "encrypt[a-z]* tls ssl https auth(?:entication|orization|orizer)? mfa secure security(?!_groups?) "
     "protect(?:ed|ion)? guardrail isolation sign(?:ed|ing|ature) verif(?:y|ication) enforced? boundary lock "
@@ -44,6 +53,7 @@ _PROTECTION: Final = compile_words(
     "client_connect manage_master_(?:user_)?password ocsp fips read_?only_root sasl dnssec "
     "client_certificate_id private_access default_root_object managed_actions software_update auto_patch"
 )
+"""Switches that protect when they are on, such as `storage_encrypted`."""
 _PROTECTION_NAME: Final = compile_words(
     "guardrail_(?:identifier|version)$ security_configuration$ option_group_name$ web_acl_id$ "
     "content_security_policy$"
@@ -53,18 +63,21 @@ _RESTRICTION: Final = compile_words(
     "includes inclusion allow_?list white_?list allowed_(?:ips?|cidrs?) user_group_ids "
     "^vpc_(?:config|options)"
 )
-"""Lists that allow everything when they are empty."""
+"""Lists that allow everything when they are empty, such as `allowed_cidrs`."""
 _LOG: Final = compile_words("logs? logging")
 _LOG_SWITCH: Final = compile_words(
     "(?:logs|logging|log|enabled|config|configuration|policy|arn|group|group_name|bucket|bucket_name)$ "
     "(?:destinations?|location|role|uri|level|driver)$"
 )
+"""Settings without which a log is not written, such as `log_group_name`."""
 _DIAGNOSTICS: Final = compile_words(
     "debug trace verbose slow[a-z]* supplemental transformed change no disabled"
 )
 """Logs that do not record activity, and negated names."""
 _NEGATION: Final = compile_words("disabled? skip no block restrict deny prevent ignore_public")
+"""Words that reverse a switch, as in `block_public_policy`."""
 _UNRELATED: Final = compile_words("tags scale_in window start_hour prefix cors metrics?")
+"""Names that only sound like security settings, such as `scale_in_protection` or `backup_window`."""
 _ACCESS_LIST: Final = compile_words(
     "security_groups? authorizer identity_providers? provider_arns trust(?:ed)? allow(?:list|_list) cidrs? "
     "allowed(?!_instance) whitelist[a-z]* ip_(?:ranges?|rules) permissions? policy_(?:arns?|references) "
@@ -72,21 +85,24 @@ _ACCESS_LIST: Final = compile_words(
     "grants? roles? home_directory auth(?:entication|orization)? public_keys? ec_2_key_name acl_name$ "
     "user_?(?:names?|ids|group_ids)$"
 )
+"""Settings that say who has access, such as `security_group_ids`."""
 _CODE: Final = compile_words(
     "commands? (?<!java_)scripts? entry_?point$ images?(?:_(?:id|uri|arn))?$ build_?spec lifecycle_config "
     "launch_(?:template|configuration)_(?:id|name|version) plugins? instructions?$ "
     "template_(?:body|url)$ (?<!appstream_)agent_version$ knowledge_base_id$ foundation_model$ "
     "configuration_values$ prompt(?:_template)?$ endpoint_config_name$"
 )
+"""Settings that select what runs, such as `image_uri`."""
 _DESTINATION: Final = compile_words(
     "(?:destinations?|endpoints?|hosts?|host_?name|webhooks?|buckets?|bucket_name|log_group(?:_name)?)$ "
     "destination_region$ name_servers origin_id$ (?:emails?|email_address(?:es)?|recipients|subscribers?)$"
 )
+"""Settings that say where requests or data go, such as `bucket_name`."""
 _LOCATOR: Final = re.compile(
     r"arn:[\w-]+:|(?:https?|s3|wss?|jdbc:\w+)://|\d{1,3}(?:\.\d{1,3}){3}(?:/\d+)?$"
     r"|(?:acl|ami|dopt|eni|fs|i|igw|nat|pcx|pl|rtb|sg|subnet|tgw(?:-[a-z]+)?|vol|vpce?)-[0-9a-f]+$"
 )
-"""An ARN, a URL, an IPv4 address or range, or the id of a network resource."""
+"""An ARN, a URL, an IPv4 address or range (`10.0.0.0/8`), or the id of a network resource (`sg-0a1b`)."""
 
 _FREE_TEXT: Final = compile_words("(?:value|name|id|path|schema|text)s?$")
 """Names whose values are the user's own, and so are not keywords of AWS."""
@@ -98,8 +114,11 @@ _STRICT_VALUES: Final = compile_words(
     "^(?:aws_)?(?:block|deny|drop|reject|enforced?|required?|strict|tls|https|private|internal|vpc_only)$ "
     "^authenticate ^(?:deny|drop)_all$ ^private_only$ ^customer_managed ^(?:cse_|d?sse_)?kms ^multi_factor"
 )
+"""Keywords that it is unsafe to change, such as `required` or `sse_kms`."""
 _LAX_VALUES: Final = compile_words("plaintext ^ftp$ ^aws_pass$ ^internet(?:_facing)?$")
+"""Keywords that it is unsafe to change to, such as `internet_facing`."""
 _UNSAFE_VALUES: Final = compile_words("plaintext ^ftp$ ^public_read ^everyone$")
+"""Keywords that are unsafe even if the default is not known, such as `public_read`."""
 
 SECURITY_TYPES: Final = """
 AccessAnalyzer::* Backup::* CloudTrail::* Config::* Detective::* FMS::* GuardDuty::* Inspector* Macie::*
@@ -146,7 +165,7 @@ def is_weakening(leaf: LeafChange) -> bool:
 
 def is_security_setting(leaf: LeafChange, *more: re.Pattern[str]) -> bool:
     """Return whether a name suggests that the setting affects access, logs or code, or matches `more`."""
-    name = to_snake_case("Element" if step == "*" else str(step) for step in leaf.path)
+    name = format_path_words(leaf.path)
     is_log = "Variables" not in leaf.path and _is_log_switch(_Names.from_path(leaf.path))
     groups = (_EXPOSURE, _PUBLIC, _PROTECTION, _RESTRICTION, _NEGATION, _ACCESS_LIST, _CODE, *more)
     return is_log or any(words.search(name) for words in groups)
@@ -158,7 +177,8 @@ def infer_unsafe_value(leaf: LeafChange) -> bool:
     `leaf.before` is ABSENT if the default is not known. Keywords that are often the default then do not
     count, such as a `PUBLIC` endpoint or the `PLAINTEXT` type of a variable.
     """
-    names, keyword = _Names.from_path(leaf.path), get_keyword(leaf.after)
+    names = _Names.from_path(leaf.path)
+    keyword = get_keyword(leaf.after)
     if _UNRELATED.search(names.own) or _FREE_TEXT.search(names.own) or names.own.endswith("_check"):
         return False
     if not is_name(leaf.after):
@@ -193,18 +213,28 @@ class _Names:
         while len(segments) > 1 and _SWITCH_NAME.fullmatch(segments[-1]):
             segments.pop()
             is_switch = True
-        own, qualified, full = (to_snake_case(segments[start:]) for start in (-1, -2, 0))
-        return cls(own, qualified, full, is_switch)
+        return cls(
+            own=to_snake_case(segments[-1:]),
+            qualified=to_snake_case(segments[-2:]),
+            full=to_snake_case(segments),
+            is_switch=is_switch,
+        )
 
 
 def _classify_weakening(names: _Names, leaf: LeafChange) -> Iterator[Severity]:
     """Rate a change whose direction is known. The opposite change yields nothing."""
     if not _FREE_TEXT.search(names.own):
         yield from _classify_keywords(leaf)
-    was_on, is_on = _is_on(leaf.before), _is_on(leaf.after)
+    was_on = _is_on(leaf.before)
+    is_on = _is_on(leaf.after)
     if was_on != is_on:
         # A removed structure is split into leaves, whose own names may not say what it was.
-        subject = names.full if is_unset(leaf.after) else names.qualified if names.is_switch else names.own
+        if is_unset(leaf.after):
+            subject = names.full
+        elif names.is_switch:
+            subject = names.qualified
+        else:
+            subject = names.own
         yield from _classify_switch(subject, is_on=is_on)
     if was_on and not is_on and _is_log_switch(names):
         yield _FEWER_LOGS
@@ -224,10 +254,16 @@ def _classify_keywords(leaf: LeafChange) -> Iterator[Severity]:
 def _classify_switch(name: str, *, is_on: bool) -> Iterator[Severity]:
     """Rate a setting that is turned on or off. `BlockPublicPolicy` is the opposite of `PublicPolicy`."""
     is_negated = bool(_NEGATION.search(name))
-    if _PUBLIC.search(name) or _EXPOSURE.search(name):
-        if is_on != is_negated:
-            yield _PUBLIC_ACCESS if _PUBLIC.search(name) and not is_negated else _WIDER_ACCESS
-    elif _PROTECTION.search(name) and is_on == is_negated:
+    is_in_effect = is_on != is_negated
+    is_public = bool(_PUBLIC.search(name))
+    if is_public or _EXPOSURE.search(name):
+        if not is_in_effect:
+            return
+        if is_public and not is_negated:
+            yield _PUBLIC_ACCESS
+        else:
+            yield _WIDER_ACCESS
+    elif _PROTECTION.search(name) and not is_in_effect:
         yield _WEAKER
 
 
@@ -252,7 +288,10 @@ def _is_log_switch(names: _Names) -> bool:
 def _is_resource_switch(names: _Names, resource_type: str) -> bool:
     """Return whether a setting turns the whole resource off, as `Enabled` or a flow's `FlowStatus` do."""
     noun = to_snake_case([resource_type.rpartition("::")[2]])
-    match = _RESOURCE_SWITCH.fullmatch(names.full + ("_state" if names.is_switch else ""))
+    name = names.full
+    if names.is_switch:
+        name += "_state"
+    match = _RESOURCE_SWITCH.fullmatch(name)
     return match is not None and noun.endswith(match[1] or "")
 
 
@@ -273,9 +312,22 @@ def is_name(value: Any) -> bool:
 
 def get_keyword(value: Any) -> str:
     """Return an enumeration value in snake case, or an empty string for other values."""
-    return to_snake_case([value]) if isinstance(value, str) and re.fullmatch(r"[\w:-]{1,32}", value) else ""
+    if isinstance(value, str) and _KEYWORD.fullmatch(value):
+        return to_snake_case([value])
+    return ""
 
 
 def to_snake_case(names: Iterable[str]) -> str:
     """Join the words of these names with underscores, in lowercase."""
     return "_".join(word.lower() for name in names for word in _WORD.findall(name))
+
+
+def format_path_words(path: Path) -> str:
+    """Return a path in snake case, with a word for each list index: `Rules.*.Id` is `rules_element_id`."""
+    names = []
+    for step in path:
+        if step == "*":
+            names.append("Element")
+        else:
+            names.append(str(step))
+    return to_snake_case(names)

@@ -1,4 +1,8 @@
-"""Split a nested change into leaf changes that can be classified individually."""
+"""Split a nested change into leaf changes that can be classified individually.
+
+For example, `Rules` changes from `[{"Id": "a", "Days": 30}]` to `[{"Id": "a", "Days": 1}]`. The only leaf
+change is `Rules.*.Days`, from 30 to 1.
+"""
 
 from __future__ import annotations
 
@@ -37,23 +41,23 @@ class LeafChange:
 
 def split_change(change: Difference) -> list[LeafChange]:
     """Return the differing leaves, or the whole change if none differ (reordered or masked values)."""
-    before, after = _flatten(change.expected, change.path), _flatten(change.live, change.path)
+    before = _flatten(change.expected, change.path)
+    after = _flatten(change.live, change.path)
     added = list(_find_additions(change.expected, change.live, change.path))
-    leaf_changes = [
-        LeafChange(
-            path,
-            recorded,
-            live,
-            is_cleared=path not in after,
-            added_at=next((at for at in added if path[: len(at)] == at and is_unset(recorded)), None),
-        )
-        for path in {**before, **after}
-        for recorded, live in zip_longest(
-            *diff_lists(before.get(path, []), after.get(path, [])), fillvalue=ABSENT
-        )
-        # An empty object can be a choice, such as the WAF action `Block: {}`. An empty list is not.
-        if not all(side in (ABSENT, None, "", []) for side in (recorded, live))
-    ]
+
+    leaf_changes = []
+    for path in {**before, **after}:
+        lost, new = diff_lists(before.get(path, []), after.get(path, []))
+        for recorded, live in zip_longest(lost, new, fillvalue=ABSENT):
+            # An empty object can be a choice, such as the WAF action `Block: {}`. An empty list is not.
+            if all(side in (ABSENT, None, "", []) for side in (recorded, live)):
+                continue
+            added_at = None
+            if is_unset(recorded):
+                added_at = next((prefix for prefix in added if path[: len(prefix)] == prefix), None)
+            leaf = LeafChange(path, recorded, live, is_cleared=path not in after, added_at=added_at)
+            leaf_changes.append(leaf)
+
     # Leaves are pooled by path, so opposite changes to two elements of a list would cancel out.
     for pair in _pair_elements(change.expected, change.live, change.path):
         leaf_changes += split_change(pair)
@@ -62,7 +66,8 @@ def split_change(change: Difference) -> list[LeafChange]:
 
 def split_document(leaf: LeafChange) -> list[LeafChange]:
     """Return the differing leaves of a JSON text that was edited, or nothing for other changes."""
-    before, after = try_parse_json(leaf.before), try_parse_json(leaf.after)
+    before = try_parse_json(leaf.before)
+    after = try_parse_json(leaf.after)
     if not (isinstance(before, Mapping | list) and isinstance(after, Mapping | list)):
         return []
     return split_change(Difference(path=leaf.path, expected=before, live=after))
@@ -77,14 +82,22 @@ def _pair_elements(before: Any, after: Any, path: Path) -> Iterator[Difference]:
         lost, new = diff_lists(before, after)
         if len(lost) == len(new) == 1:
             yield from _pair_elements(lost[0], new[0], (*path, "*"))
-        elif len(old := {_get_identity(item): item for item in lost}) == len(lost):
-            for item in new:
-                if (identity := _get_identity(item)) and identity in old:
-                    yield Difference(path=path, expected=[old[identity]], live=[item])
+            return
+
+        lost_by_identity = {_get_identity(item): item for item in lost}
+        if len(lost_by_identity) < len(lost):
+            return  # The elements cannot be told apart.
+        for item in new:
+            identity = _get_identity(item)
+            if identity and identity in lost_by_identity:
+                yield Difference(path=path, expected=[lost_by_identity[identity]], live=[item])
 
 
 def _get_identity(element: Any) -> frozenset[str]:
-    fields = element.items() if isinstance(element, Mapping) else ()
+    """Return the fields that identify a list element, such as `{"RuleName=daily"}`."""
+    if not isinstance(element, Mapping):
+        return frozenset()
+    fields = element.items()
     return frozenset(f"{key}={value}" for key, value in fields if str(key).endswith(_IDENTITY_SUFFIXES))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.severity.policies import extract_statements, is_allow
+from driftwarden.compare.severity.policies import Statement, extract_statements, is_allow
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Properties, Severity, SeverityLevel
@@ -22,10 +22,16 @@ def classify_targets(change: Difference, declared: Properties) -> list[Severity]
     """
     content = declared.get("Content")
     statements = extract_statements(content)
-    only_denies = statements and not any(
-        is_allow(item) or (item.get("Action") in ("*", ["*"]) and not item.get("Condition"))
-        for item in statements
-    )
+    only_denies = bool(statements) and all(map(_is_limited_deny, statements))
     only_opts_out = declared.get("Type") == "AISERVICES_OPT_OUT_POLICY" and "optIn" not in str(content)
     keeps_targets = all(target in list_or_empty(change.live) for target in list_or_empty(change.expected))
-    return [_MORE_TARGETS] if (only_denies or only_opts_out) and keeps_targets else None
+    if (only_denies or only_opts_out) and keeps_targets:
+        return [_MORE_TARGETS]
+    return None
+
+
+def _is_limited_deny(statement: Statement) -> bool:
+    if is_allow(statement):
+        return False
+    has_all_actions = statement.get("Action") in ("*", ["*"])
+    return not has_all_actions or bool(statement.get("Condition"))

@@ -1,4 +1,8 @@
-"""Inspect IAM policy statements and compare their scope."""
+"""Inspect IAM policy statements and compare their scope.
+
+A wide statement covers a narrow one if it applies to every request that the narrow one applies to. For
+example, an Allow of `s3:*` covers an Allow of `s3:GetObject` on the same resources.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.compare.severity.values import is_narrower, is_public_range
+from driftwarden.compare.severity.values import is_narrower, is_public_range, to_list
 
 Statement: TypeAlias = Mapping[str, Any]
 
@@ -57,24 +61,33 @@ def is_allow(statement: Statement) -> bool:
 
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
     """Return the candidates, each reduced to the actions and resources that `others` do not cover."""
-    others, uncovered = list(others), []
+    others = list(others)
+    uncovered = []
     for statement in candidates:
         similar = [other for other in others if _covers_requests(other, statement)]
-        for part in _split(statement, "Resource") if similar else [statement]:
+        parts = [statement]
+        if similar:
+            parts = _split(statement, "Resource")
+
+        for part in parts:
             wider = [other for other in similar if _covers_element(other, part, "Resource")]
             rest = [
                 item
                 for item in _split(part, "Action")
                 if not any(_covers_element(other, item, "Action") for other in wider)
             ]
-            if rest:
-                actions = [action for item in rest for action in get_actions(item)]
-                uncovered.append({**part, "Action": actions} if actions else part)
+            if not rest:
+                continue
+            if actions := [action for item in rest for action in get_actions(item)]:
+                uncovered.append({**part, "Action": actions})
+            else:
+                uncovered.append(part)
     return uncovered
 
 
 def _split(statement: Statement, element: str) -> list[Statement]:
-    return [{**statement, element: [item]} for item in _to_list(statement.get(element))] or [statement]
+    """Return a copy of the statement for each of its actions or resources, or itself if it has none."""
+    return [{**statement, element: [item]} for item in to_list(statement.get(element))] or [statement]
 
 
 def is_public(statement: Statement) -> bool:
@@ -92,13 +105,17 @@ def get_principals(statement: Statement, kind: str = "") -> set[str]:
     by_kind = statement.get("Principal")
     if not isinstance(by_kind, Mapping):
         return set()
-    return {str(name) for key, names in by_kind.items() if kind in ("", key) for name in _to_list(names)}
+    principals: set[str] = set()
+    for key, names in by_kind.items():
+        if not kind or key == kind:
+            principals.update(map(str, to_list(names)))
+    return principals
 
 
 def restricts_callers(statement: Statement) -> bool:
     """Return whether a condition limits the statement to specific callers."""
     return any(
-        key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in _to_list(values))
+        key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in to_list(values))
         for key, values in iter_conditions(statement, positive=True)
     )
 
@@ -122,7 +139,8 @@ def iter_conditions(statement: Statement, *, positive: bool = False) -> Iterator
 
 def iter_exemptions(statement: Statement) -> Iterator[tuple[str, Any]]:
     """Yield the (key, values) to which a statement does not apply: `NotPrincipal` and negated conditions."""
-    by_kind, operators = statement.get("NotPrincipal"), statement.get("Condition")
+    by_kind = statement.get("NotPrincipal")
+    operators = statement.get("Condition")
     if isinstance(by_kind, Mapping):
         yield "NotPrincipal", [*by_kind.values()]
     if isinstance(operators, Mapping):
@@ -132,19 +150,19 @@ def iter_exemptions(statement: Statement) -> Iterator[tuple[str, Any]]:
 
 def get_actions(statement: Statement) -> list[str]:
     """Return the statement's actions in lowercase."""
-    return [str(action).lower() for action in _to_list(statement.get("Action", []))]
+    return [str(action).lower() for action in to_list(statement.get("Action", []))]
 
 
 def get_resources(statement: Statement) -> list[str]:
     """Return the statement's resources as a list."""
-    return [str(resource) for resource in _to_list(statement.get("Resource", []))]
+    return [str(resource) for resource in to_list(statement.get("Resource", []))]
 
 
 def matches_action(statement: Statement, action: str) -> bool:
     """Return whether a statement applies to the given lowercase action."""
     if "NotAction" in statement:
         return not any(
-            fnmatchcase(action, str(pattern).lower()) for pattern in _to_list(statement["NotAction"])
+            fnmatchcase(action, str(pattern).lower()) for pattern in to_list(statement["NotAction"])
         )
     return any(fnmatchcase(action, pattern) for pattern in get_actions(statement))
 
@@ -157,6 +175,7 @@ def applies_to_all_resources(statement: Statement) -> bool:
 
 
 def _is_fixed(key: str, value: Any) -> bool:
+    """Return whether a condition value names specific callers, without a wildcard or a variable."""
     text = str(value)
     if "${" in text or is_public_range(text) or text == "*":
         return False
@@ -164,7 +183,10 @@ def _is_fixed(key: str, value: Any) -> bool:
         return text == "AWS_IAM"
     if key in ("aws:sourcearn", "aws:principalarn"):
         fields = text.split(":")
-        return len(fields) > _ACCOUNT_FIELD and "*" not in fields[_ACCOUNT_FIELD] and "?" not in fields[4]
+        if len(fields) <= _ACCOUNT_FIELD:
+            return False
+        account = fields[_ACCOUNT_FIELD]
+        return "*" not in account and "?" not in account
     return "*" not in text
 
 
@@ -181,7 +203,7 @@ def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
     negated = f"Not{element}"
     if negated in narrow:
         excludes_more = negated in wide and _includes(narrow[negated], wide[negated])
-        return excludes_more or "*" in _to_list(wide.get(element))
+        return excludes_more or "*" in to_list(wide.get(element))
     return negated not in wide and _includes(wide.get(element), narrow.get(element))
 
 
@@ -219,14 +241,10 @@ def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
     if "not" in operator:
         wide, narrow = narrow, wide
     has_patterns = any(word in operator for word in ("like", "arn", "ipaddress"))
-    return _includes(wide, narrow) if has_patterns else _to_string_set(narrow) <= _to_string_set(wide)
+    if has_patterns:
+        return _includes(wide, narrow)
+    return _to_string_set(narrow) <= _to_string_set(wide)
 
 
 def _to_string_set(value: Any) -> set[str]:
-    return set(map(str, _to_list(value)))
-
-
-def _to_list(value: Any) -> list[Any]:
-    if isinstance(value, list):
-        return value
-    return [] if value is None else [value]
+    return set(map(str, to_list(value)))

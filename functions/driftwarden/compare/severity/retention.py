@@ -18,6 +18,7 @@ _RETENTION_PATH: Final = re.compile(
     r"Retention|Retain|RecoveryPeriodInDays|BacktrackWindow|ExpirationInDays|VersionExpiration|DeleteAfter"
     r"|Maximum(?:Event|Record)Age"
 )
+"""Paths that say how long data is kept, such as `BackupRetentionPeriod`."""
 _UNLIMITED_BY_DEFAULT: Final = re.compile(r"^Retention(?:In)?Days$|Expiration|DeleteAfter|Maximum\w+Age")
 """Paths at which zero or no value keeps data longest. Elsewhere it turns a backup or archive off."""
 _TUNING_PATH: Final = re.compile(r"Insights|Maximum\w+Age|(?:Success|Failure)Retention")
@@ -44,7 +45,14 @@ def _parse_periods(leaf: LeafChange) -> tuple[float, float]:
     name = ".".join(map(str, leaf.path))
     if not _RETENTION_PATH.search(name):
         return 0, 0
-    default = math.inf if _UNLIMITED_BY_DEFAULT.search(name) else 0
-    periods = (parse_number(value) or default for value in (leaf.before, leaf.after))
-    before, after = (math.inf if period == -1 else period for period in periods)
-    return before, after
+    default = 0.0
+    if _UNLIMITED_BY_DEFAULT.search(name):
+        default = math.inf
+    return _parse_period(leaf.before, default), _parse_period(leaf.after, default)
+
+
+def _parse_period(value: object, default: float) -> float:
+    period = parse_number(value)
+    if period == -1:  # AWS's value for "unlimited".
+        return math.inf
+    return period or default

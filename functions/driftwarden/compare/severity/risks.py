@@ -35,14 +35,20 @@ def classify_update(record: ResourceState, path: Path, live: Any, desired: Any) 
     change = prepare_change(change, record.resource_type)
     severities = classify_access_change(change, record.resource_type, record.baseline)
     if severities is None:
-        severities = [*filter(None, (rate_leaf(leaf, record.resource_type) for leaf in split_change(change)))]
+        severities = []
+        for leaf in split_change(change):
+            if risk := rate_leaf(leaf, record.resource_type):
+                severities.append(risk)
     return [severity for severity in dict.fromkeys(severities) if severity.level is not SeverityLevel.LOW]
 
 
 def rate_leaf(leaf: LeafChange, resource_type: str) -> Severity | None:
     """Return the highest severity among the rules with a direction, if any matches."""
     rules = get_rules_for_path(resource_type, leaf.path)
-    severities = [r.severity for r in rules if r.when.is_directed and r.when(leaf.before, leaf.after)]
+    severities = []
+    for rule in rules:
+        if rule.when.is_directed and rule.when(leaf.before, leaf.after):
+            severities.append(rule.severity)
     if _CAPACITY.search(str(leaf.path[-1:])) and rate_size(leaf, resource_type) is ZERO:
         severities.append(ZERO)
     if shortens_retention(leaf):

@@ -68,10 +68,13 @@ def matches_types(resource_type: str, patterns: str) -> bool:
 
 def _parse_control_ids(words: str) -> tuple[str, ...]:
     """Split control ids such as `EC2.13 CIS-5.3`, adding the benchmark version to CIS ids."""
-    return tuple(
-        f"CIS AWS v5.0.0 {word.removeprefix('CIS-')}" if word.startswith("CIS-") else word
-        for word in words.split()
-    )
+    controls = []
+    for word in words.split():
+        if word.startswith("CIS-"):
+            controls.append(f"CIS AWS v5.0.0 {word.removeprefix('CIS-')}")
+        else:
+            controls.append(word)
+    return tuple(controls)
 
 
 _SERVICES_BY_CONTROL_PREFIX: Final = {

@@ -47,6 +47,7 @@ _NARROWER: Final = build_severity(
 )
 _NARROWER_ACL: Final = replace(_NARROWER, rule=_WIDER_ACL.rule)
 _MAX_PORT: Final = 65535
+_ALL_PROTOCOLS: Final = "-1"
 _PEER_FIELDS: Final = (
     "SourceSecurityGroupId",
     "SourceSecurityGroupName",
@@ -69,14 +70,23 @@ class TrafficRule:
 
     @classmethod
     def from_properties(cls, rule: Mapping[str, Any]) -> TrafficRule:
-        protocol = str(rule.get("IpProtocol", "-1")).lower()
-        first, last = parse_number(rule.get("FromPort")), parse_number(rule.get("ToPort"))
-        all_ports = protocol in ("-1", "all") or first is None or first < 0
+        protocol = str(rule.get("IpProtocol", _ALL_PROTOCOLS)).lower()
+        if protocol == "all":
+            protocol = _ALL_PROTOCOLS
+
+        first = parse_number(rule.get("FromPort"))
+        last = parse_number(rule.get("ToPort"))
+        if protocol == _ALL_PROTOCOLS or first is None or first < 0:
+            first = 0
+            last = _MAX_PORT
+        elif last is None:
+            last = _MAX_PORT
+
         peer = next((str(rule[key]) for key in ("CidrIp", "CidrIpv6", *_PEER_FIELDS) if rule.get(key)), "")
         return cls(
-            protocol="-1" if protocol == "all" else protocol,
-            from_port=0 if all_ports or first is None else first,
-            to_port=_MAX_PORT if all_ports else (last if last is not None else _MAX_PORT),
+            protocol=protocol,
+            from_port=first,
+            to_port=last,
             peer=peer,
             has_masked_port=is_masked(rule.get("FromPort")) or is_masked(rule.get("ToPort")),
         )
@@ -87,7 +97,7 @@ class TrafficRule:
 
     @property
     def allows_all_ports(self) -> bool:
-        return self.protocol == "-1" or (self.from_port <= 1 and self.to_port >= _MAX_PORT)
+        return self.protocol == _ALL_PROTOCOLS or (self.from_port <= 1 and self.to_port >= _MAX_PORT)
 
     def includes_any_port(self, ports: Iterable[int]) -> bool:
         return any(self.from_port <= port <= self.to_port for port in ports)
@@ -97,7 +107,7 @@ class TrafficRule:
         if self.has_masked_port:
             return self == other
         return (
-            self.protocol in ("-1", other.protocol)
+            self.protocol in (_ALL_PROTOCOLS, other.protocol)
             and self.from_port <= other.from_port
             and self.to_port >= other.to_port
             and self._covers_peer(other)
@@ -110,7 +120,8 @@ class TrafficRule:
 
 def classify_ingress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live ingress rules."""
-    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    old_rules = _parse_rules(before)
+    new_rules = _parse_rules(after)
     was_public = any(rule.is_public for rule in old_rules)
     severities = [_classify_added_ingress(rule, was_public) for rule in _find_added(old_rules, new_rules)]
     return severities or _classify_not_widened(old_rules, new_rules)
@@ -118,7 +129,8 @@ def classify_ingress(before: Any, after: Any) -> list[Severity]:
 
 def classify_egress(before: Any, after: Any) -> list[Severity]:
     """Classify the differences between recorded and live egress rules."""
-    old_rules, new_rules = _parse_rules(before), _parse_rules(after)
+    old_rules = _parse_rules(before)
+    new_rules = _parse_rules(after)
     if _find_added(old_rules, new_rules):
         return [_WIDER_EGRESS]
     return _classify_not_widened(old_rules, new_rules)
@@ -128,19 +140,30 @@ def classify_acl_entry(before: Mapping[str, Any], after: Mapping[str, Any]) -> l
     """Classify a change to a network ACL entry. An entry that denies traffic is stricter if it is wider."""
     if is_masked(before) or before.get("Icmp") != after.get("Icmp"):
         return [_WIDER_ACL]
-    old, new = (
-        TrafficRule.from_properties(
-            {
-                "IpProtocol": entry.get("Protocol", ""),
-                "CidrIp": entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
-                **{f"{end}Port": port for end, port in (entry.get("PortRange") or {}).items()},
-            }
-        )
-        for entry in (before, after)
-    )
-    was_deny, is_deny = (str(entry.get("RuleAction")).lower() == "deny" for entry in (before, after))
-    is_stricter = (not was_deny or new.covers(old)) if is_deny else (not was_deny and old.covers(new))
-    return [_NARROWER_ACL if is_stricter else _WIDER_ACL]
+
+    old = _parse_acl_entry(before)
+    new = _parse_acl_entry(after)
+    was_deny = str(before.get("RuleAction")).lower() == "deny"
+    is_deny = str(after.get("RuleAction")).lower() == "deny"
+    if was_deny:
+        is_stricter = is_deny and new.covers(old)
+    else:
+        is_stricter = is_deny or old.covers(new)
+
+    if is_stricter:
+        return [_NARROWER_ACL]
+    return [_WIDER_ACL]
+
+
+def _parse_acl_entry(entry: Mapping[str, Any]) -> TrafficRule:
+    ports = entry.get("PortRange") or {}
+    rule = {
+        "IpProtocol": entry.get("Protocol", ""),
+        "CidrIp": entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
+        "FromPort": ports.get("From"),
+        "ToPort": ports.get("To"),
+    }
+    return TrafficRule.from_properties(rule)
 
 
 def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
@@ -153,7 +176,9 @@ def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
     if rule.includes_any_port(_EXTRA_RISKY_PORTS):
         return replace(_RISKY_PORT, controls=())
     if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
-        return _SECOND_WEB_PORT if was_public else _WEB_PORT
+        if was_public:
+            return _SECOND_WEB_PORT
+        return _WEB_PORT
     return _OTHER_PORT
 
 
@@ -170,7 +195,9 @@ def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRul
 
 
 def _parse_rules(value: Any) -> list[TrafficRule]:
-    entries = value if isinstance(value, list | tuple) else [value]
+    entries = value
+    if not isinstance(value, list | tuple):
+        entries = [value]
     return [
         TrafficRule.from_properties(rule)
         for rule in entries

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.severity.inference import compile_words, to_snake_case
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
@@ -12,7 +12,7 @@ from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, Path, Severity, SeverityLevel
 
 _FACTOR: Final = 50
 _FAR_FROM_ZERO: Final = 1000
@@ -38,25 +38,58 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
         leaf: The change, such as `Threshold` from 1 to 1000.
         resource_type: CloudFormation type name.
     """
-    if (after := parse_number(leaf.after)) is None or not _is_quantity(leaf):
+    after = parse_number(leaf.after)
+    if after is None or not _is_quantity(leaf):
         return None
-    prop = get_root_context(resource_type)
-    for step in leaf.path:
-        prop = prop.element if step == "*" else prop.get_child(str(step))
-    default = prop.get_default({}, {})
-    # A revert sends `unset` if the template has no value, so it is a default too.
-    default = parse_number(prop.declaration.unset if default is ABSENT else default)
-    before = default if is_unset(leaf.before) else parse_number(leaf.before)
+
+    prop = _get_leaf_property(resource_type, leaf.path)
+    default = _get_default_number(prop)
+    if is_unset(leaf.before):
+        before = default
+    else:
+        before = parse_number(leaf.before)
+
     # A variable or parameter can use 1 and 0 as a switch.
-    is_switch = prop.free and (before, after) in ((1, 0), (None, 0))
+    is_switch = prop.free and before in (1, None) and after == 0
     if after in (before, default) or is_switch or _is_harmless(leaf, resource_type):
         return None
+
     if before is None:
         # AWS fills some undeclared fields of a list element with zeros, but a limit of zero refuses all.
         is_filled_in = is_unset(leaf.before) and "*" in leaf.path and not prop.name.endswith("Limit")
-        return ZERO if after == 0 and not is_filled_in else None
-    low, high = sorted((0 if before == -1 else abs(before), abs(after)))
-    return ZERO if after == 0 else _LARGE if high >= (low * _FACTOR or _FAR_FROM_ZERO) else None
+        if after == 0 and not is_filled_in:
+            return ZERO
+        return None
+    if after == 0:
+        return ZERO
+    if _is_large_change(before, after):
+        return _LARGE
+    return None
+
+
+def _get_leaf_property(resource_type: str, path: Path) -> PropertyContext:
+    prop = get_root_context(resource_type)
+    for step in path:
+        if step == "*":
+            prop = prop.element
+        else:
+            prop = prop.get_child(str(step))
+    return prop
+
+
+def _get_default_number(prop: PropertyContext) -> float | None:
+    default = prop.get_default({}, {})
+    if default is ABSENT:
+        # A revert sends `unset` if the template has no value, so it is a default too.
+        default = prop.declaration.unset
+    return parse_number(default)
+
+
+def _is_large_change(before: float, after: float) -> bool:
+    if before in (0, -1):
+        return abs(after) >= _FAR_FROM_ZERO
+    low, high = sorted((abs(before), abs(after)))
+    return high >= low * _FACTOR
 
 
 def _is_harmless(leaf: LeafChange, resource_type: str) -> bool:
@@ -71,9 +104,11 @@ def _is_harmless(leaf: LeafChange, resource_type: str) -> bool:
 
 def _is_quantity(leaf: LeafChange) -> bool:
     names = [str(step) for step in leaf.path if step != "*"]
-    if names[1:] and names[-1] == "Value" and "*" not in leaf.path[-2:]:
+    if len(names) > 1 and names[-1] == "Value" and "*" not in leaf.path[-2:]:
         names.pop()  # The parent has the name, as in `MinimumHealthyHosts.Value`.
     # `From` and `To` of a `PortRange` are ports.
-    return not _IDENTIFIER.search(
-        to_snake_case(names[-2:] if names[-1:] in (["From"], ["To"]) else names[-1:])
-    )
+    if names and names[-1] in ("From", "To"):
+        name = to_snake_case(names[-2:])
+    else:
+        name = to_snake_case(names[-1:])
+    return not _IDENTIFIER.search(name)

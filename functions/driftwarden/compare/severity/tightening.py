@@ -1,4 +1,7 @@
-"""Recognize a change that only makes a setting stricter. A change that cannot be told apart is not one."""
+"""Recognize a change that only makes a setting stricter, such as turning on a log or encryption.
+
+Such a change is still drift, but is at most medium. If the direction is uncertain, it is not stricter.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.inference import (
     SECURITY_TYPES,
     compile_words,
+    format_path_words,
     get_keyword,
     is_name,
     is_off,
@@ -32,12 +36,14 @@ _SAFEGUARD: Final = compile_words(
     "|client_certificate_id|user_group_ids|data_protection_policy|response_headers_policy_id)$ "
     "^vpc_(?:config|options)(?!_security_group_ids_element)"
 )
-"""Names of fields that protect or record, whatever resource they refer to."""
+"""Names of fields that protect or record, whatever resource they refer to, such as `kms_key_id`."""
 _EXEMPTION: Final = compile_words(
     "exclu[a-z]* except[a-z]* exempt[a-z]* archive_rules disabled_standards log[a-z]*_filters? redacted "
     "not_resources"
 )
+"""Lists of what a protection skips, such as `excluded_rules`."""
 _GRANT: Final = compile_words("permissions(?!_boundary) security_groups? members grants?")
+"""Lists in which each element gives access, such as `members`."""
 _CONTROL_TYPES: Final = """
 Backup::Backup* CloudTrail::* Config::* DLM::* GuardDuty::Detector Macie::Session SecurityHub::Hub
 SecurityHub::*Configuration* Shield::* WAF*WebACL WAF*Rule WAF*RuleGroup *Firewall *FirewallPolicy
@@ -46,16 +52,18 @@ SecurityHub::*Configuration* Shield::* WAF*WebACL WAF*Rule WAF*RuleGroup *Firewa
 """
 """Types that block, detect or back up more when a switch is turned on or a rule is added."""
 _CONTROL_SWITCH: Final = compile_words("(?:state|status)$ enabled? include ^all copy_tags ^ebs_volumes")
+"""The switches of `_CONTROL_TYPES`, such as `include_global_service_events`."""
 _CONTROL_LIST: Final = compile_words(
     "(?:rules?|filters|insight_selectors|features|schedules|resources|(?<!compliance_)resource_types"
     "|rule_group_references|subnet_mappings|actions|(?:policy|filters|topics|words|lists|entities|regexes)"
     "_config)(?:_element)?$ ^predicates$"
 )
+"""The lists of rules of `_CONTROL_TYPES`, or one element of them, such as `rules_element`."""
 _CHOICE: Final = compile_words(
     "(?:types?|mode|actions?|protocols?|policy|control|visibility|access|status|state|option|scheme|broker"
     "|encryption|behavior|effect)$"
 )
-"""Names of fields whose values are keywords of AWS."""
+"""Names of fields whose values are keywords of AWS, such as `auth_type`."""
 _PERMISSIVE: Final = compile_words("allow pass")
 _SCALES: Final = (
     "none low medium high",
@@ -74,14 +82,18 @@ _SCALES: Final = (
 _STRICTER_NUMBERS: Final = {"threshold": triggers.increases, "limit": triggers.decreases}
 """A guardrail's grounding threshold, and the request limit of a WAF rule."""
 _LIFETIME: Final = compile_words("(?:session_duration|duration(?:_in)?_seconds|validity(?:_days)?)$")
+"""How long a credential is valid, such as `access_token_validity`."""
 _SCRIPT: Final = compile_words("(?:user_data|zip_file|code|content|commands?|build_spec|script)$")
 _CREDENTIAL_LINE: Final = re.compile(
     r"""(?im)^ *(?:export )?\w*(?:password|secret|token|(?:api|access)_?key) *[=:] *["']?[^\s$`;(]{8,}$\n?"""
 )
-"""A line that only assigns a literal to a variable that is named like a credential."""
+"""A line that only assigns a literal to a credential's variable: `export DB_PASSWORD=abcd1234`."""
 _UNRANKED_RULES: Final = ("B-ENGINE", "B-SCHED", "E-KMS-OFF")
 """Their opposite, such as enabling a key or a trigger, is neither unsafe nor stricter."""
 _SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
+"""The start of the ARN of a secret or a parameter: `arn:aws:secretsmanager:`."""
+_URL_CREDENTIALS: Final = re.compile(r"^(\w+://)[^/@]+@")
+"""`https://user:password@`. The group is the scheme."""
 _VERBS: Final = (
     (triggers.becomes_set | triggers.is_added, "added"),
     (triggers.becomes_unset | triggers.is_removed, "removed"),
@@ -94,7 +106,9 @@ _VERBS: Final = (
 
 def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None:
     """Return low if a built-in rule matches the opposite change, medium if only the names say so, or None."""
-    before, after, rules = leaf.before, leaf.after, get_rules_for_path(resource_type, leaf.path)
+    before = leaf.before
+    after = leaf.after
+    rules = get_rules_for_path(resource_type, leaf.path)
     # A retention of 0 can mean unlimited, so a rise can shorten it.
     is_unsafe = shortens_retention(leaf) or any(rule.when.is_one_way(before, after) for rule in rules)
     if is_masked(before) or is_masked(after) or is_unsafe:
@@ -105,18 +119,15 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
         return build_severity("G5", SeverityLevel.MEDIUM, "a credential was removed from code")
     path = leaf.added_at or leaf.path
     known = _get_schema_prefix(resource_type, path)
-    # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
-    name = ".".join([str(step) for step in known if step != "*"][-2:]) or "the resource"
-    verb = next((verb for trigger, verb in _VERBS if trigger(before, after)), "changed")
-    subject = name if known == path and "*" not in path[-1:] else f"an entry of {name}"
-    reason = f"stricter than the template: {subject} was {verb}"
-    if opposite := next((rule for rule in rules if rule.when.is_one_way(after, before)), None):
-        neutral = build_severity(opposite.id, SeverityLevel.MEDIUM, f"{subject} was {verb}")
-        return (
-            neutral
-            if opposite.id in _UNRANKED_RULES
-            else build_severity(opposite.id, SeverityLevel.LOW, reason)
-        )
+    description = _describe_change(leaf, path, known)
+    reason = f"stricter than the template: {description}"
+
+    for rule in rules:
+        if rule.when.is_one_way(after, before):
+            if rule.id in _UNRANKED_RULES:
+                return build_severity(rule.id, SeverityLevel.MEDIUM, description)
+            return build_severity(rule.id, SeverityLevel.LOW, reason)
+
     is_free_text = known != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf)
@@ -125,51 +136,83 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     return None
 
 
+def _describe_change(leaf: LeafChange, path: Path, known: Path) -> str:
+    """Return a clause such as "an entry of Rules was added". `known` is the part of `path` in the schema."""
+    # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
+    names = [str(step) for step in known if step != "*"]
+    subject = ".".join(names[-2:]) or "the resource"
+    if known != path or path[-1:] == ("*",):
+        subject = f"an entry of {subject}"
+
+    for trigger, verb in _VERBS:
+        if trigger(leaf.before, leaf.after):
+            return f"{subject} was {verb}"
+    return f"{subject} was changed"
+
+
 def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
-    names, reverse = to_snake_case(map(str, leaf.path)), LeafChange(leaf.path, leaf.after, leaf.before)
+    """Return whether the words in a path show that a change is stricter."""
+    names = to_snake_case(map(str, leaf.path))
+    reverse = LeafChange(leaf.path, leaf.after, leaf.before)
     is_control = matches_types(resource_type, _CONTROL_TYPES)
-    added = to_snake_case("Element" if step == "*" else str(step) for step in leaf.added_at or ())
-    if _EXEMPTION.search(added if leaf.added_at else names):
+    added = format_path_words(leaf.added_at or ())
+
+    subject = added if leaf.added_at else names
+    if _EXEMPTION.search(subject):
         return is_unset(leaf.after)
     if is_control and _CONTROL_LIST.search(added):
         return not _PERMISSIVE.search(get_keyword(leaf.after))
     is_revoked = is_unset(leaf.after) and not leaf.is_cleared and _GRANT.search(names)
     is_shorter = _LIFETIME.search(names) and triggers.decreases(leaf.before, leaf.after)
-    if is_revoked or is_shorter or _SAFEGUARD.search(added) or (is_control and _strengthens_control(leaf)):
+    if is_revoked or is_shorter or _SAFEGUARD.search(added):
         return True
+    if is_control and _strengthens_control(leaf):
+        return True
+
     if is_narrower(leaf.before, leaf.after) and "/" in leaf.before and "*" not in leaf.before:
         # The address ranges of a security service can also be those that it blocks.
         return not matches_types(resource_type, SECURITY_TYPES)
-    if is_name(leaf.after) and not (is_off(leaf.before) or (is_name(leaf.before) and _CHOICE.search(names))):
-        return False  # A name can have either effect, even if it reads like a keyword.
+    if is_name(leaf.after) and not is_off(leaf.before):
+        is_choice = is_name(leaf.before) and _CHOICE.search(names)
+        if not is_choice:
+            return False  # A name can have either effect, even if it reads like a keyword.
     return is_weakening(reverse) or (not is_unset(leaf.before) and shortens_retention(reverse))
 
 
 def _strengthens_control(leaf: LeafChange) -> bool:
-    before, after = get_keyword(leaf.before), get_keyword(leaf.after)
-    if any(after in scale[scale.index(before) + 1 :] for scale in map(str.split, _SCALES) if before in scale):
-        return True
+    before = get_keyword(leaf.before)
+    after = get_keyword(leaf.after)
+    for scale in map(str.split, _SCALES):
+        if before in scale and after in scale and scale.index(after) > scale.index(before):
+            return True
+
     name = to_snake_case(map(str, leaf.path[-1:]))
-    trigger = triggers.turns_on if _CONTROL_SWITCH.search(name) else _STRICTER_NUMBERS.get(name)
+    if _CONTROL_SWITCH.search(name):
+        return triggers.turns_on(leaf.before, leaf.after)
+    trigger = _STRICTER_NUMBERS.get(name)
     return trigger is not None and trigger(leaf.before, leaf.after)
 
 
 def _is_safer_text(leaf: LeafChange) -> bool:
     """Match a URL that loses its credentials, and a pattern that is anchored."""
     text = to_text(leaf.before)
-    is_anchored = leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{text}$"
-    return is_anchored or (text != (bare := re.sub(r"^(\w+://)[^/@]+@", r"\1", text)) and leaf.after == bare)
+    if leaf.path[-1:] == ("Pattern",) and leaf.after == f"^{text}$":
+        return True
+    without_credentials = _URL_CREDENTIALS.sub(r"\1", text)
+    return text != without_credentials and leaf.after == without_credentials
 
 
 def _only_removes_credentials(leaf: LeafChange) -> bool:
     """Match a script, plain or in Base64, that differs only by the credentials that it no longer assigns."""
-    before, after = to_text(leaf.before), to_text(leaf.after)
+    before = to_text(leaf.before)
+    after = to_text(leaf.after)
     with suppress(ValueError):
         before, after = (b64decode(text, validate=True).decode() for text in (before, after))
     rest, count = _CREDENTIAL_LINE.subn("", before)
-    return bool(
-        count and rest.strip() == after.strip() and _SCRIPT.search(to_snake_case(map(str, leaf.path)))
-    )
+    if not count or rest.strip() != after.strip():
+        return False
+    name = to_snake_case(map(str, leaf.path))
+    return bool(_SCRIPT.search(name))
 
 
 def _refers_to_secret(leaf: LeafChange) -> bool:
@@ -182,7 +225,10 @@ def _get_schema_prefix(resource_type: str, path: Path) -> Path:
     """Return the leading steps of a path that are list positions or properties in the type's schema."""
     shape = get_root_context(resource_type).shape
     for index, step in enumerate(map(str, path)):
-        if step != "*" and step not in shape.properties:
+        if step == "*":
+            shape = shape.element
+        elif step in shape.properties:
+            shape = shape.get_field(step)
+        else:
             return path[:index]
-        shape = shape.element if step == "*" else shape.get_field(step)
     return path

@@ -6,7 +6,7 @@ import math
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.compare.severity.values import (
     is_enabled,
@@ -18,6 +18,9 @@ from driftwarden.compare.severity.values import (
     to_text,
 )
 from driftwarden.core.model import ABSENT
+
+_PRODUCT_VERSION: Final = re.compile(r"(?P<product>\D*)(?P<version>\d.*)")
+"""`python3.13`, or `8.0.35` without a product."""
 
 
 @dataclass(frozen=True)
@@ -38,9 +41,9 @@ class Trigger:
     justification: str = ""
 
     def __call__(self, before: Any, after: Any) -> bool:
-        return self.predicate(
-            self.safest if is_masked(before) and self.safest is not ABSENT else before, after
-        )
+        if is_masked(before) and self.safest is not ABSENT:
+            before = self.safest
+        return self.predicate(before, after)
 
     def is_one_way(self, before: Any, after: Any) -> bool:
         """Return whether the trigger has a direction, and matches this change but not its opposite."""
@@ -87,7 +90,8 @@ def _join(values: tuple[str, ...]) -> str:
 
 
 def _is_less(first: Any, second: Any) -> bool:
-    low, high = parse_number(first), parse_number(second)
+    low = parse_number(first)
+    high = parse_number(second)
     return low is not None and high is not None and low < high
 
 
@@ -98,10 +102,15 @@ def _is_new_member(before: Any, after: Any) -> bool:
 
 def _is_downgrade(before: Any, after: Any) -> bool:
     """Compare versions of the same product, such as `8.0.35` or `python3.13`."""
-    old, new = (re.fullmatch(r"(\D*)(\d.*)", to_text(value)) for value in (before, after))
-    if not (old and new and old[1] == new[1]):
+    old = _PRODUCT_VERSION.fullmatch(to_text(before))
+    new = _PRODUCT_VERSION.fullmatch(to_text(after))
+    if not old or not new or old["product"] != new["product"]:
         return is_masked(before)
-    return [*map(int, re.findall(r"\d+", new[2]))] < [*map(int, re.findall(r"\d+", old[2]))]
+    return _parse_version(new["version"]) < _parse_version(old["version"])
+
+
+def _parse_version(text: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", text)]
 
 
 is_changed = Trigger("changes", lambda old, new: True, is_directed=False)

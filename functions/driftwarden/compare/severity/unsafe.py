@@ -27,7 +27,9 @@ def is_unsafe_value(resource_type: str, path: Path, default: Any, value: str | i
         value: The live value.
     """
     rules = [rule for rule in get_rules_for_path(resource_type, path) if rule.when.is_directed]
-    for rule in (rule for rule in rules if rule.when(default, value)):
+    for rule in rules:
+        if not rule.when(default, value):
+            continue
         is_specific = not (rule.when(value, default) or rule.when(ABSENT, _ANY_VALUE))
         if is_specific and rule.level.is_at_least(SeverityLevel.HIGH):
             return True

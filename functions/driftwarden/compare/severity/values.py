@@ -16,6 +16,8 @@ _ENABLED_VALUES: Final = frozenset({"true", "enabled", "enable", "on", "active",
 _MIN_PREFIX_LENGTHS: Final = {4: 8, 6: 32}
 """By IP version. Wider ranges count as public (Amazon S3 User Guide, "The meaning of public")."""
 _UNIQUE_LOCAL_PREFIXES: Final = ("fc", "fd")
+_DURATION: Final = re.compile(r"PT(?:(\d+)H)?(?:(\d+)M)?")
+"""An ISO 8601 duration in hours and minutes: `PT1H30M`."""
 
 
 def is_enabled(value: Any) -> bool:
@@ -35,13 +37,18 @@ def is_masked(value: Any) -> bool:
 
 def to_text(value: Any) -> str:
     """Return a scalar as text, and an empty string for other values."""
-    return str(value) if isinstance(value, str | int) else ""
+    if not isinstance(value, str | int):
+        return ""
+    return str(value)
 
 
 def parse_number(value: Any) -> float | None:
     """Convert a number, a numeric string or a duration such as `PT1H30M` (to minutes). Otherwise None."""
-    if isinstance(value, str) and (match := re.fullmatch(r"PT(?:(\d+)H)?(?:(\d+)M)?", value)):
-        return 60 * float(match[1] or 0) + float(match[2] or 0)
+    if isinstance(value, str):
+        duration = _DURATION.fullmatch(value)
+        if duration:
+            hours, minutes = duration.groups(default="0")
+            return 60 * float(hours) + float(minutes)
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
     try:
@@ -60,7 +67,8 @@ def is_public_range(value: Any) -> bool:
 
 def is_narrower(before: Any, after: Any) -> bool:
     """Return whether a CIDR block or wildcard pattern is replaced by another value that it includes."""
-    wide, narrow = _parse_network(before), _parse_network(after)
+    wide = _parse_network(before)
+    narrow = _parse_network(after)
     if wide and narrow:
         return wide.prefixlen < narrow.prefixlen and narrow.network_address in wide
     if not (isinstance(before, str) and isinstance(after, str)) or before == after or is_masked(before):
@@ -70,7 +78,18 @@ def is_narrower(before: Any, after: Any) -> bool:
 
 
 def _parse_network(value: Any) -> IPv4Network | IPv6Network | None:
+    if not isinstance(value, str):
+        return None
     try:
-        return ip_network(value, strict=False) if isinstance(value, str) else None
+        return ip_network(value, strict=False)
     except ValueError:
         return None
+
+
+def to_list(value: Any) -> list[Any]:
+    """Return a value as a list. None is an empty list, and any other single value is the only element."""
+    if isinstance(value, list):
+        return value
+    if value is None:
+        return []
+    return [value]

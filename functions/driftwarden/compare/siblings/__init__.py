@@ -1,1 +1,1 @@
-"""Recognize values that are set by other resources of the same stack (siblings)."""
+"""Recognize values that other resources set: those of the same stack (siblings), and of other stacks."""

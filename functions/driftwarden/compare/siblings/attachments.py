@@ -32,26 +32,42 @@ def find_captured_attachments(
         context: The stack, whose other resources may declare an attachment.
     """
     differ = ResourceDiffer.from_record(replace(record, observed=None), record.properties, context)
+    yield from _find_captured_elements(differ, record, capture)
+    yield from _find_captured_policies(differ, capture)
+
+
+def _find_captured_elements(
+    differ: ResourceDiffer, record: ResourceState, capture: Properties
+) -> Iterator[tuple[Path, Any]]:
+    """Yield each undeclared list with only the elements that a sibling declares or that AWS creates."""
     for path in sorted(differ.root.rules.detachable):
         captured = list_or_empty(get_value(capture, path))
-        if captured and get_value(record.properties, path) is ABSENT:
-            prop = get_property(record.resource_type, path)
-            defaults = list_or_empty(prop.get_default(resource=capture))
-            unowned = differ.remove_sibling_values(prop, [], captured)
-            kept = [
-                recorded
-                for recorded, item in zip(get_value(record.baseline, path), captured, strict=False)
-                if item not in unowned
-                or any(differ.matches_template(prop.element, d, item) for d in defaults)
-            ]
-            if len(kept) < len(captured):
-                yield path, kept
-    policies = {
-        (name,)
-        for name, value in capture.items()
-        if name not in record.properties
-        and is_policy(try_parse_json(value))
-        and not differ.root.get_child(name).shape.required
-    }
-    if policies:
-        yield from ((item.path, ABSENT) for item in find_undeclared(differ, capture) if item.path in policies)
+        if not captured or get_value(record.properties, path) is not ABSENT:
+            continue
+
+        prop = get_property(record.resource_type, path)
+        defaults = list_or_empty(prop.get_default(resource=capture))
+        unowned = differ.remove_sibling_values(prop, [], captured)
+        kept = []
+        for recorded, item in zip(get_value(record.baseline, path), captured, strict=False):
+            is_owned = item not in unowned
+            if is_owned or any(differ.matches_template(prop.element, default, item) for default in defaults):
+                kept.append(recorded)
+        if len(kept) < len(captured):
+            yield path, kept
+
+
+def _find_captured_policies(differ: ResourceDiffer, capture: Properties) -> Iterator[tuple[Path, Any]]:
+    """Yield ABSENT for each optional resource policy that the stack does not declare."""
+    policy_paths = set()
+    for name, value in capture.items():
+        if name in differ.record.properties or not is_policy(try_parse_json(value)):
+            continue
+        if not differ.root.get_child(name).shape.required:
+            policy_paths.add((name,))
+    if not policy_paths:
+        return
+
+    for item in find_undeclared(differ, capture):
+        if item.path in policy_paths:
+            yield item.path, ABSENT

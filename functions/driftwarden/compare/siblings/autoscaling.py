@@ -14,19 +14,23 @@ from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup
 
 
 def is_in_scaling_range(
-    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, aws: Any, element: Any
+    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, actual: Any, element: Any
 ) -> bool:
     """Return whether a live number is within the range of a scaling resource in any stack.
 
     `element` is the list element that contains the number, if any.
     """
-    if (value := parse_number(aws)) is None:
+    if (value := parse_number(actual)) is None:
         return False
+
+    # The resource's own stack comes first, so that the others are read only if needed.
     stacks: tuple[SiblingLookup, ...] = (context, ChainedLookup(context, context.other_stacks))
-    for low, high in (limits for stack in stacks for limits in _find_ranges(record, stack, pattern, element)):
-        minimum, maximum = parse_number(low), parse_number(high)
-        if minimum is not None and maximum is not None and minimum <= value <= maximum:
-            return True
+    for stack in stacks:
+        for low, high in _find_ranges(record, stack, pattern, element):
+            minimum = parse_number(low)
+            maximum = parse_number(high)
+            if minimum is not None and maximum is not None and minimum <= value <= maximum:
+                return True
     return False
 
 
@@ -57,6 +61,8 @@ def _find_ranges(
     record: ResourceState, context: SiblingLookup, pattern: SchemaPath, element: Any
 ) -> Iterator[tuple[Any, Any]]:
     get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
-    for low, high, *selectors in get_ranges(record, context) if get_ranges else ():
+    if get_ranges is None:
+        return
+    for low, high, *selectors in get_ranges(record, context):
         if all(matches(element) for matches in selectors):
             yield low, high

@@ -65,12 +65,12 @@ def find_foreign_attachments(
         if pattern[0] == name:
             list(find_owned(record, recorder))
     parent = find_parent_type(record.resource_type)
-    child_types = [
-        declaration.resource_type
-        for collection in (parent.children if parent else ())
-        if name in (collection.name, collection.unless_reported)
-        for declaration in collection.declared_by
-    ]
+    child_types: list[str] = []
+    if parent:
+        for collection in parent.children:
+            if name in (collection.name, collection.unless_reported):
+                child_types += (declaration.resource_type for declaration in collection.declared_by)
+
     names = list_parent_names(record)
     return [
         other
@@ -100,6 +100,8 @@ class SharedProperty:
         self.prop = prop
         self._differ = differ
         self._declared = mark_unknown_values(self._get(differ.record.properties))
+
+        # A search of an empty stack shows which types the finder needs, and what it yields without them.
         recorder = _TypeRecorder()
         self._unconditional_count = len(self._find_declarations(recorder))
         self.owner_types = recorder.requested
@@ -107,21 +109,26 @@ class SharedProperty:
     @cached_property
     def _stacks(self) -> dict[StackRef, ComparisonContext]:
         """A context for each other stack that adds to the property, with only its `owner_types`."""
-        context, stacks = self._differ.context, {}
+        context = self._differ.context
+        stacks = {}
         others = context.other_stacks.find_by_type(*self.owner_types)
         for ref, records in group_by(others, lambda other: other.stack).items():
-            stack = replace(
-                context, siblings={r.logical_id: r for r in records}, other_stacks=NO_OTHER_STACKS
-            )
-            if len(declarations := self._find_declarations(stack)) > self._unconditional_count:
-                stacks[ref] = self._drop_guesses(stack) if _has_guess(declarations) else stack
+            siblings = {record.logical_id: record for record in records}
+            stack = replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
+            declarations = self._find_declarations(stack)
+            if len(declarations) <= self._unconditional_count:
+                continue
+            if _has_uncertain(declarations):
+                stack = self._drop_uncertain(stack)
+            stacks[ref] = stack
         return stacks
 
-    def _drop_guesses(self, stack: ComparisonContext) -> ComparisonContext:
+    def _drop_uncertain(self, stack: ComparisonContext) -> ComparisonContext:
+        """Return a stack without the resources whose declarations have an unknown part."""
         certain = {
             name: other
             for name, other in stack.siblings.items()
-            if not _has_guess(self._find_declarations(self._differ.context.isolate(other)))
+            if not _has_uncertain(self._find_declarations(self._differ.context.isolate(other)))
         }
         return replace(stack, siblings=certain)
 
@@ -134,30 +141,35 @@ class SharedProperty:
 
     def exclude(self, baseline: Properties, live: Properties) -> tuple[Properties, Properties]:
         """Return the baseline and live properties without the values that other stacks declare."""
-        state, aws = self._get(baseline), self._get(live)
+        expected = self._get(baseline)
+        actual = self._get(live)
         stacks = self._stacks.values()
-        if not (isinstance(state, list) or isinstance(aws, list)):
-            return baseline, self._set(live, self._strip(aws, state, stacks))
-        own_state, own_live = (self._strip(value, self._declared, stacks) for value in (state, aws))
-        for item in list_or_empty(aws):
+        if not (isinstance(expected, list) or isinstance(actual, list)):
+            return baseline, self._set(live, self._strip(actual, expected, stacks))
+        own_expected, own_live = (self._strip(value, self._declared, stacks) for value in (expected, actual))
+        for item in list_or_empty(actual):
             if item not in list_or_empty(own_live) and self._is_unexplained_policy(item):
                 own_live = [*own_live, item]
                 # The edited value may have been accepted.
-                own_state = [*own_state, item] if item in list_or_empty(state) else own_state
-        return self._set(baseline, own_state), self._set(live, own_live)
+                if item in list_or_empty(expected):
+                    own_expected = [*own_expected, item]
+        return self._set(baseline, own_expected), self._set(live, own_live)
 
     def find_policy_resources(self, element: Any) -> dict[StackRef, ResourceState]:
         """Return the resources of other stacks that declare an inline policy of the element's name."""
-        return {
-            ref: declaration.policy_resource
-            for ref, stack in self._stacks.items()
-            for declaration in self._find_declarations(stack)
-            if isinstance(declaration, MatchByField) and declaration.policy_resource and declaration(element)
-        }
+        owners = {}
+        for ref, stack in self._stacks.items():
+            for declaration in self._find_declarations(stack):
+                if not isinstance(declaration, MatchByField):
+                    continue
+                if declaration.policy_resource and declaration(element):
+                    owners[ref] = declaration.policy_resource
+        return owners
 
     def check_policy_owners(self, element: Any) -> Answer:
         """Return whether one of `find_policy_resources` declares the element's document too."""
-        owners, context = self.find_policy_resources(element).values(), self._differ.context
+        owners = self.find_policy_resources(element).values()
+        context = self._differ.context
         return combine_any(check_policy(owner, element.get("PolicyDocument"), context) for owner in owners)
 
     def _is_unexplained_policy(self, element: Any) -> bool:
@@ -165,32 +177,41 @@ class SharedProperty:
 
     def preserve(self, desired: Properties, live: Properties) -> Properties:
         """Return `desired` with everything that other stacks declare exactly as it is in `live`."""
-        wanted, aws = self._get(desired), self._get(live)
-        if wanted == aws or not self._stacks:
+        wanted = self._get(desired)
+        actual = self._get(live)
+        if wanted == actual or not self._stacks:
             return desired
-        if not (isinstance(wanted, list) or isinstance(aws, list)):
-            return self._set(desired, aws) if self.list_owners(live) else desired
-        wanted, aws, stacks = list_or_empty(wanted), list_or_empty(aws), self._stacks.values()
-        own_live = self._strip(aws, self._declared, stacks)
-        foreign = [item for item in aws if item not in own_live]
+        if not (isinstance(wanted, list) or isinstance(actual, list)):
+            if not self.list_owners(live):
+                return desired
+            return self._set(desired, actual)
+        wanted = list_or_empty(wanted)
+        actual = list_or_empty(actual)
+        stacks = self._stacks.values()
+        own_live = self._strip(actual, self._declared, stacks)
+        foreign = [item for item in actual if item not in own_live]
         # If both stacks declare an element under one name, writing ours would overwrite theirs.
-        own = self._strip(wanted, own_live if foreign else self._declared, stacks)
+        kept = own_live if foreign else self._declared
+        own = self._strip(wanted, kept, stacks)
         merged = [*own, *foreign]
         if merged == wanted:
             return desired
-        is_unchanged = len(merged) == len(aws) and all(item in aws for item in merged)
-        return self._set(desired, self._get(live) if is_unchanged else merged)
+        is_unchanged = len(merged) == len(actual) and all(item in actual for item in merged)
+        if is_unchanged:
+            return self._set(desired, self._get(live))
+        return self._set(desired, merged)
 
     def check_additions(self, baseline: Properties, live: Properties) -> Answer:
         """Return whether a stack declares an addition that `exclude` left. The answer is never yes."""
-        state, aws = self._get(baseline), self._get(live)
-        own = self._strip(aws, self._declared, [self._differ.context])
+        expected = self._get(baseline)
+        actual = self._get(live)
+        own = self._strip(actual, self._declared, [self._differ.context])
         if isinstance(own, list):
-            known = [*list_or_empty(state), *list_or_empty(self._declared)]
+            known = [*list_or_empty(expected), *list_or_empty(self._declared)]
             matches = self._differ.matches_template
             if all(any(matches(self.prop.element, entry, item) for entry in known) for item in own):
                 return NO
-        elif own in (ABSENT, state) or is_unset(self._differ.values, self.prop, own):
+        elif own in (ABSENT, expected) or is_unset(self._differ.values, self.prop, own):
             return NO
         return self.check_value(own)
 
@@ -201,7 +222,9 @@ class SharedProperty:
     def find_undeployed_owners(self, element: Any) -> list[ResourceState]:
         """Return the failed and unfinished resources that may declare an element."""
         others = iter_declarations(self._differ.context, *self.owner_types)
-        return [r for r in others if r.is_deployed.is_unknown and self._may_declare([element], r)]
+        return [
+            other for other in others if other.is_deployed.is_unknown and self._may_declare([element], other)
+        ]
 
     def _may_declare(self, value: Any, other: ResourceState) -> bool:
         """Return whether a resource would declare a part of `value` once it is deployed and fully known."""
@@ -210,9 +233,9 @@ class SharedProperty:
         for properties in _iter_possible_properties(other.properties, self._differ.record.physical_id):
             stack = self._differ.context.isolate(replace(other, properties=properties))
             declarations = self._find_declarations(stack)
-            if len(declarations) > self._unconditional_count and (
-                is_hidden(repr(declarations)) or self._strip(value, self._declared, [stack]) != value
-            ):
+            if len(declarations) <= self._unconditional_count:
+                continue
+            if is_hidden(repr(declarations)) or self._strip(value, self._declared, [stack]) != value:
                 return True
         return False
 
@@ -221,8 +244,12 @@ class SharedProperty:
 
     def _strip(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
         """Remove what `stacks` declare, except list elements in `own`. Other values are replaced by `own`."""
-        differ, own = self._differ, list_or_empty(own) if isinstance(value, list) else own
-        for stack in stacks if value is not ABSENT else ():
+        if value is ABSENT:
+            return value
+        differ = self._differ
+        if isinstance(value, list):
+            own = list_or_empty(own)
+        for stack in stacks:
             value = remove_sibling_values(
                 differ.record, stack, self.prop, own, value, differ.matches_template
             )
@@ -233,23 +260,28 @@ class SharedProperty:
 
     def _set(self, properties: Properties, value: Any) -> Properties:
         is_unchanged = self._get(properties) == value
-        return properties if is_unchanged else replace_value(properties, self.prop.pattern, value)
+        if is_unchanged:
+            return properties
+        return replace_value(properties, self.prop.pattern, value)
 
 
-def _has_guess(declarations: Iterable[Any]) -> bool:
+def _has_uncertain(declarations: Iterable[Any]) -> bool:
     """Return whether an unknown part of a declaration would match any value."""
     return any(isinstance(declaration, MatchOne) for declaration in declarations)
 
 
 def _iter_possible_properties(properties: Properties, target: str) -> Iterator[Properties]:
     """Yield the properties, and then each variant in which one hidden property refers to `target`."""
+
+    def replace_hidden(leaf: Any) -> Any:
+        if is_hidden(leaf):
+            return target
+        return leaf
+
     yield properties
     for name, value in properties.items():
         if is_hidden(value):
-            yield {
-                **properties,
-                name: map_leaves(try_parse_json(value), lambda v: target if is_hidden(v) else v),
-            }
+            yield {**properties, name: map_leaves(try_parse_json(value), replace_hidden)}
             # A whole list, such as `Roles`, can be unknown.
             if isinstance(value, str) and name.endswith("s"):
                 yield {**properties, name: [target]}

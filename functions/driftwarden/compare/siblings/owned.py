@@ -1,4 +1,7 @@
-"""Filter out live values that another resource of the stack manages."""
+"""Filter out live values that another resource of the stack manages.
+
+For example, an `AWS::IAM::Policy` adds an inline policy to a role. It is not drift of the role's `Policies`.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,8 @@ def remove_sibling_values(
     record: ResourceState,
     context: ComparisonContext,
     prop: PropertyContext,
-    state: Any,
-    aws: Any,
+    expected: Any,
+    actual: Any,
     matches: TemplateMatcher,
 ) -> Any:
     """Return the live value without the parts that sibling resources manage.
@@ -32,39 +35,57 @@ def remove_sibling_values(
         record: The resource's state.
         context: Supplies the sibling resources.
         prop: The property that the values belong to.
-        state: The baseline value.
-        aws: The live value.
+        expected: The baseline value.
+        actual: The live value.
         matches: Called with (property, template value, live value) to test equivalence.
 
     Returns:
-        The reduced value, or the `aws` object itself if nothing was removed.
+        The reduced value, or the `actual` object itself if nothing was removed.
     """
-    owner = prop.rules.owned_by.get(prop.pattern)
-    if owner is None:
+    find_owned = prop.rules.owned_by.get(prop.pattern)
+    if find_owned is None:
+        if not isinstance(actual, Mapping):
+            return actual
         remove = partial(remove_sibling_values, record, context, matches=matches)
-        return _remove_from_fields(prop, state, aws, remove) if isinstance(aws, Mapping) else aws
-    owned = list(owner(record, context))
-    if not isinstance(aws, list):
-        return state if any(matches(prop, expected, aws) for expected in owned) else aws
+        return _remove_from_fields(prop, expected, actual, remove)
+    owned = list(find_owned(record, context))
+    if not isinstance(actual, list):
+        if any(matches(prop, declared, actual) for declared in owned):
+            return expected
+        return actual
     if ALL_ELEMENTS in owned:
-        return aws if prop.name in record.properties else state
+        if prop.name in record.properties:
+            return actual
+        return expected
     if not owned:
-        return aws
+        return actual
+
+    return _remove_elements(prop, expected, actual, owned, matches)
+
+
+def _remove_elements(
+    prop: PropertyContext, expected: Any, actual: list[Any], owned: list[Any], matches: TemplateMatcher
+) -> list[Any]:
+    """Return a live list without the `owned` elements, or the list itself if it has none."""
 
     def is_in_baseline(item: Any) -> bool:
-        return any(matches(prop.element, expected, item) for expected in list_or_empty(state))
+        return any(matches(prop.element, declared, item) for declared in list_or_empty(expected))
 
-    remaining = [
-        item
-        for item in aws
-        if is_in_baseline(item)
-        or not any(_matches_owned_value(expected, item, prop, matches) for expected in owned)
-    ]
-    for matcher in (expected for expected in owned if isinstance(expected, MatchOne)):
-        candidates = [item for item in remaining if matcher.fits(item) and not is_in_baseline(item)]
-        if len(candidates) == 1:
-            remaining.remove(candidates[0])
-    return aws if len(remaining) == len(aws) else remaining
+    def is_owned(item: Any) -> bool:
+        return any(_matches_owned_value(declared, item, prop, matches) for declared in owned)
+
+    remaining = [item for item in actual if is_in_baseline(item) or not is_owned(item)]
+
+    # A declaration with an unknown part explains an element only if no other element fits it.
+    for declared in owned:
+        if isinstance(declared, MatchOne):
+            candidates = [item for item in remaining if declared.fits(item) and not is_in_baseline(item)]
+            if len(candidates) == 1:
+                remaining.remove(candidates[0])
+
+    if len(remaining) == len(actual):
+        return actual
+    return remaining
 
 
 def list_shared_lists(record: ResourceState) -> list[PropertyContext]:
@@ -77,29 +98,33 @@ def list_owning_siblings(
     record: ResourceState, context: ComparisonContext, prop: PropertyContext
 ) -> list[ResourceState]:
     """Return the stack's resources that declare a part of another resource's property."""
-    owner = prop.rules.owned_by.get(prop.pattern)
-    if owner is None:
+    find_owned = prop.rules.owned_by.get(prop.pattern)
+    if find_owned is None:
         return []
 
     def count(siblings: Mapping[str, ResourceState]) -> int:
-        return len([*owner(record, replace(context, siblings=siblings))])
+        return len([*find_owned(record, replace(context, siblings=siblings))])
 
     by_aws = count({})
     return [sibling for name, sibling in context.siblings.items() if count({name: sibling}) > by_aws]
 
 
 def _remove_from_fields(
-    prop: PropertyContext, state: Any, aws: Mapping[str, Any], remove: Callable[..., Any]
+    prop: PropertyContext, expected: Any, actual: Mapping[str, Any], remove: Callable[..., Any]
 ) -> Mapping[str, Any]:
-    baseline = state if isinstance(state, Mapping) else {}
-    remaining = dict(aws)
-    for name in _get_sibling_owned_fields(prop) & aws.keys():
-        filtered = remove(prop.get_child(name), baseline.get(name, ABSENT), aws[name])
-        if filtered is ABSENT or filtered == [] or (filtered == {} and aws[name]):
+    if not isinstance(expected, Mapping):
+        expected = {}
+    remaining = dict(actual)
+    for name in _get_sibling_owned_fields(prop) & actual.keys():
+        filtered = remove(prop.get_child(name), expected.get(name, ABSENT), actual[name])
+        is_emptied = filtered == {} and bool(actual[name])
+        if filtered is ABSENT or filtered == [] or is_emptied:
             del remaining[name]
         else:
             remaining[name] = filtered
-    return aws if remaining == aws else remaining
+    if remaining == actual:
+        return actual
+    return remaining
 
 
 def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
@@ -111,19 +136,19 @@ def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bo
     """Return whether a policy resource in the stack, such as a BucketPolicy, refers to this resource."""
     service = record.resource_type.rpartition("::")[0]
     policies = (name for name in context.by_type if name.startswith(service) and name.endswith("Policy"))
-    return any(
-        _mentions(value, record)
-        for other in context.find_by_type(*policies)
-        if (other.resource_type, other.physical_id) != (record.resource_type, record.physical_id)
-        for value in other.properties.values()
-    )
+    for other in context.find_by_type(*policies):
+        if (other.resource_type, other.physical_id) == (record.resource_type, record.physical_id):
+            continue
+        if any(_mentions(value, record) for value in other.properties.values()):
+            return True
+    return False
 
 
 def _mentions(value: Any, record: ResourceState) -> bool:
     return refers_to(value, record) or any(refers_to(item, record) for item in list_or_empty(value))
 
 
-def _matches_owned_value(expected: Any, item: Any, prop: PropertyContext, matches: TemplateMatcher) -> bool:
-    if callable(expected):
-        return bool(expected(item))
-    return not isinstance(expected, MatchOne) and matches(prop.element, expected, item)
+def _matches_owned_value(declared: Any, item: Any, prop: PropertyContext, matches: TemplateMatcher) -> bool:
+    if callable(declared):
+        return bool(declared(item))
+    return not isinstance(declared, MatchOne) and matches(prop.element, declared, item)

@@ -16,9 +16,9 @@ _BACKUP_CONTROLS: Final = "RDS.11 DocumentDB.2 Neptune.5 Redshift.3 ElastiCache.
 
 
 def _expires_earlier(before: Any, after: Any) -> bool:
-    return triggers.decreases(before, after) or (
-        parse_number(before) is None and parse_number(after) is not None
-    )
+    if triggers.decreases(before, after):
+        return True
+    return parse_number(before) is None and parse_number(after) is not None
 
 
 RULES: Final = (

@@ -11,6 +11,14 @@ from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.model import SeverityLevel
 
 _AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
+"""A key that AWS manages or owns, such as `alias/aws/sqs` or `AES256`."""
+_KEY_ARN: Final = re.compile(r"arn:[^:]+:kms:[^:]*:(\d{12}):")
+"""`arn:aws:kms:eu-west-1:111122223333:`. The group is the account."""
+_TLS_POLICY: Final = re.compile(r"tls|ssl|elb|securitypolicy", re.IGNORECASE)
+_TLS_VERSION: Final = re.compile(r"TLS(?:13|V?1)?[-._]?(1)[-._]?([0-3])(?=\D|$)", re.IGNORECASE)
+"""`TLSv1.2`, `TLS_1_2` or `TLS-1-2`. The groups are the major and the minor version."""
+_POLICY_DATE: Final = re.compile(r"20\d\d[-_]?\d\d|20\d\d")
+"""`2021-06` or `2021`."""
 _KEY_PATHS: Final = (
     "**.KmsKeyId **.KMSKeyId **.KmsMasterKeyId **.KMSMasterKeyId **.KMSMasterKeyID **.KmsKeyArn **.KmsKey "
     "**.KMSKeyArn **.KmsKeyIdentifier"
@@ -27,13 +35,18 @@ def _is_customer_key(value: Any) -> bool:
 
 
 def _changes_key_account(before: Any, after: Any) -> bool:
-    recorded, live = _get_key_account(before), _get_key_account(after)
+    recorded = _get_key_account(before)
+    live = _get_key_account(after)
     return bool(recorded and live and recorded != live)
 
 
 def _get_key_account(key: Any) -> str:
-    match = re.match(r"arn:[^:]+:kms:[^:]*:(\d{12}):", key) if isinstance(key, str) else None
-    return match.group(1) if match else ""
+    if not isinstance(key, str):
+        return ""
+    match = _KEY_ARN.match(key)
+    if not match:
+        return ""
+    return match.group(1)
 
 
 def _drops_tls(before: Any, after: Any) -> bool:
@@ -41,22 +54,25 @@ def _drops_tls(before: Any, after: Any) -> bool:
 
 
 def _is_tls_downgrade(before: Any, after: Any) -> bool:
-    recorded, live = _rank_tls_policy(before), _rank_tls_policy(after)
+    recorded = _rank_tls_policy(before)
+    live = _rank_tls_policy(after)
     return recorded is not None and live is not None and live < recorded
 
 
 def _rank_tls_policy(value: Any) -> tuple[int, str] | None:
     """Return a sort key (TLS version, date) from a security policy's name, or None for other values."""
-    if not isinstance(value, str) or not re.search(r"tls|ssl|elb|securitypolicy", value, re.IGNORECASE):
+    if not isinstance(value, str) or not _TLS_POLICY.search(value):
         return None
     if value.upper().startswith("SSL"):
         return (0, value)
-    version = re.search(
-        r"TLS(?:13|V?1)?[-._]?(1)[-._]?([0-3])(?=\D|$)", value.replace("TLS13-", "TLS-"), re.IGNORECASE
-    )
-    year = re.search(r"20\d\d[-_]?\d\d|20\d\d", value)
-    rank = 1 + int(version[2]) if version else 1  # SSL is 0, TLS 1.0 is 1, and TLS 1.3 is 4.
-    return (rank, year.group() if year else "")
+
+    rank = 1  # SSL is 0, TLS 1.0 is 1, and TLS 1.3 is 4.
+    if version := _TLS_VERSION.search(value.replace("TLS13-", "TLS-")):
+        _, minor = version.groups()
+        rank += int(minor)
+    if date := _POLICY_DATE.search(value):
+        return (rank, date.group())
+    return (rank, "")
 
 
 RULES: Final = (
