@@ -1,7 +1,11 @@
 """Resolve secrets for comparison and keep them out of every output.
 
-`resolve_baseline` resolves a resource's dynamic references. `build_finding` masks secrets by property path.
-`Redactor` masks them by value in any text that leaves the process.
+`resolve_baseline` resolves a resource's dynamic references (`{{resolve:...}}`, also called tokens). Output is
+then protected in three ways, and `build_finding` applies all of them:
+
+- By path (`mask.py`): whatever is live where the template has a secret is masked.
+- By value (`redact.py`): a known secret is masked in any text that leaves the process.
+- By form (`credentials.py`): a value that is named or formatted like a credential is masked.
 """
 
 from driftwarden.secrets.collect import redact_request_values, register_live_secrets

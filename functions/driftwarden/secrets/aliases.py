@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.compare.rules import PropertyContext, get_root_context
@@ -12,9 +12,12 @@ from driftwarden.core.model import ABSENT, Path
 
 def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
     """Return the other names under which AWS may return a top-level property. The lookup ignores case."""
-    alternates = get_type_rules(type_name).alternates.items()
-    pairs = (pair for first, second in alternates for pair in ((first, second), (second, first)))
-    return tuple(dict.fromkeys(other for own, other in pairs if own.casefold() == name.casefold()))
+    aliases = []
+    for first, second in get_type_rules(type_name).alternates.items():
+        for own, other in ((first, second), (second, first)):
+            if own.casefold() == name.casefold():
+                aliases.append(other)
+    return tuple(dict.fromkeys(aliases))
 
 
 def get_substitution_targets(type_name: str, name: str) -> tuple[str, ...]:
@@ -25,11 +28,16 @@ def get_substitution_targets(type_name: str, name: str) -> tuple[str, ...]:
 
 def to_schema_path(type_name: str, path: Path) -> Path:
     """Return the path with each field name replaced by its form in the schema."""
-    prop, names = get_root_context(type_name), []
+    prop = get_root_context(type_name)
+    names: list[str | int] = []
     for part in path:
-        name = prop.get_schema_name(part) if isinstance(part, str) else part
-        prop = prop.get_child(name) if isinstance(name, str) else prop.element
-        names.append(name)
+        if isinstance(part, str):
+            name = prop.get_schema_name(part)
+            names.append(name)
+            prop = prop.get_child(name)
+        else:
+            names.append(part)
+            prop = prop.element
     return tuple(names)
 
 
@@ -37,17 +45,34 @@ def get_property_context(type_name: str, path: Path) -> PropertyContext:
     """Return the schema context of a property path."""
     prop = get_root_context(type_name)
     for part in to_schema_path(type_name, path):
-        prop = prop.get_child(part) if isinstance(part, str) else prop.element
+        if isinstance(part, str):
+            prop = prop.get_child(part)
+        else:
+            prop = prop.element
     return prop
 
 
 def casefold_path(path: Path) -> Path:
     """Return the path with its keys case-folded."""
-    return tuple(part.casefold() if isinstance(part, str) else part for part in path)
+    return map_path_keys(path, str.casefold)
+
+
+def map_path_keys(path: Path, convert: Callable[[str], str]) -> Path:
+    """Return the path with each key converted. List indexes are unchanged."""
+    parts: list[str | int] = []
+    for part in path:
+        if isinstance(part, str):
+            parts.append(convert(part))
+        else:
+            parts.append(part)
+    return tuple(parts)
 
 
 def get_ignoring_case(properties: Mapping[str, Any], name: str) -> Any:
     """Return the value for a key, falling back to a case-insensitive match and then to ABSENT."""
     if name in properties:
         return properties[name]
-    return next((item for key, item in properties.items() if key.casefold() == name.casefold()), ABSENT)
+    for key, item in properties.items():
+        if key.casefold() == name.casefold():
+            return item
+    return ABSENT

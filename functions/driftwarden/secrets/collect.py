@@ -1,4 +1,8 @@
-"""Collect secret values from recorded and live properties so that they can be redacted everywhere."""
+"""Collect secret values from recorded and live properties so that they can be redacted everywhere.
+
+For example, a function's variable `DB_PASSWORD` has a plaintext value. Once the redactor knows that value, it
+also masks it in another resource's description, or in an error from AWS.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +44,7 @@ _MAX_SECRET_LENGTH: Final = 4096
 
 _NAME_SUFFIXES: Final = ("Name", "Id", "Identifier", "Domain", "Alias")
 _RANDOM_KEY: Final = re.compile(r"(?=(?:\D*+\d){3})(?=.*[a-z])[\w+/=\-]{16,512}")
-"""A generated map key, as in a map from API keys to their owners."""
+"""A generated map key such as `k3x9q2m7v5b8n1c4`, as in a map from API keys to their owners."""
 _SEPARATORS: Final = re.compile(r"[/:|]")
 
 
@@ -53,7 +57,7 @@ def collect_recorded_credentials(record: ResourceState) -> list[str]:
     credentials: list[str] = []
     for properties in (record.properties, record.observed, record.attributes):
         if properties:
-            _collect(properties, credentials)
+            _collect_map(properties, credentials)
             credentials += _iter_type_specific_credentials(properties, record)
     if may_contain_secrets(record):
         credentials += filter(_is_redactable, _iter_observed_secrets(record))
@@ -82,7 +86,7 @@ def register_live_secrets(
         The values that are secret because of their position.
     """
     credentials: list[str] = []
-    _collect(live, credentials)
+    _collect_map(live, credentials)
     credentials += _iter_type_specific_credentials(live, record)
     if may_contain_secrets(record):
         credentials += filter(_is_redactable, _iter_secret_keys(record.properties, live))
@@ -104,9 +108,8 @@ def register_live_secrets(
 def _iter_no_echo_values(live: Properties, record: ResourceState, mask: SecretMask | None) -> Iterator[str]:
     """Yield the live texts at the secret paths, and the parts of them that a parameter supplied."""
     yield from _iter_masked_strings(live, mask)
-    for pattern, text in product(
-        record.no_echo_patterns, _iter_masked_strings(live, mask, include_uncertain=True)
-    ):
+    texts = _iter_masked_strings(live, mask, include_uncertain=True)
+    for pattern, text in product(record.no_echo_patterns, texts):
         yield from extract_interpolated_secrets(pattern, text)
 
 
@@ -141,7 +144,7 @@ def redact_request_values(
     return text
 
 
-def _collect(properties: Mapping[str, Any], credentials: list[str]) -> None:
+def _collect_map(properties: Mapping[str, Any], credentials: list[str]) -> None:
     # Hot path: exact type checks are faster than isinstance.
     secret_field = find_secret_value_field(properties, ())
     for key, item in properties.items():
@@ -158,7 +161,7 @@ def _collect(properties: Mapping[str, Any], credentials: list[str]) -> None:
             if is_secret:
                 credentials += filter(_RANDOM_KEY.fullmatch, item)
             if key not in NON_SECRET_PARENTS:
-                _collect(item, credentials)
+                _collect_map(item, credentials)
         elif kind is list:
             _collect_list(item, credentials, has_secret_name=is_secret)
 
@@ -178,16 +181,21 @@ def _collect_list(items: list[Any], credentials: list[str], *, has_secret_name: 
 
 
 def _collect_text(text: str, credentials: list[str]) -> None:
-    document = parse_embedded_json(text) if text[:1] in ("{", "[") else None
-    if document is not None:
-        _collect_any(document, credentials)
-        return
-    credentials += filter(_is_redactable, (text[start:end] for start, end in find_credential_spans(text)))
+    if text[:1] in ("{", "["):
+        document = parse_embedded_json(text)
+        if document is not None:
+            _collect_any(document, credentials)
+            return
+
+    for start, end in find_credential_spans(text):
+        candidate = text[start:end]
+        if _is_redactable(candidate):
+            credentials.append(candidate)
 
 
 def _collect_any(value: Any, credentials: list[str]) -> None:
     if type(value) is dict:
-        _collect(value, credentials)
+        _collect_map(value, credentials)
     elif type(value) is list:
         _collect_list(value, credentials, has_secret_name=False)
 
@@ -195,7 +203,7 @@ def _collect_any(value: Any, credentials: list[str]) -> None:
 def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
     """Yield plaintext values observed at paths where the template has a reference or mask."""
     mask = _build_mask(record.properties)
-    for properties in filter(None, (record.observed, record.attributes)):
+    for properties in (record.observed, record.attributes):
         yield from _iter_masked_strings(properties, mask)
         yield from extract_interpolated_secrets(record.properties, properties)
         for leaf in record.no_echo_leaves:
@@ -206,9 +214,8 @@ def _iter_observed_secrets(record: ResourceState) -> Iterator[str]:
 
 def _iter_secret_keys(recorded: Any, live: Any) -> Iterator[str]:
     """Yield the unrecorded keys of each map that has a secret key. Any of them may be its former value."""
-    recorded, live = (
-        parse_embedded_json(side) if isinstance(side, str) else side for side in (recorded, live)
-    )
+    recorded = _parse_if_text(recorded)
+    live = _parse_if_text(live)
     if isinstance(recorded, Mapping) and isinstance(live, Mapping):
         if any(map(_has_placeholder, recorded)):
             yield from live.keys() - recorded.keys()
@@ -219,13 +226,27 @@ def _iter_secret_keys(recorded: Any, live: Any) -> Iterator[str]:
             yield from _iter_secret_keys(recorded_item, live_item)
 
 
+def _parse_if_text(value: Any) -> Any:
+    if isinstance(value, str):
+        return parse_embedded_json(value)
+    return value
+
+
 def _build_mask(value: Any) -> SecretMask | None:
     """Build a mask from the references and `***` values in recorded properties."""
     if isinstance(value, str):
-        return FULL_MASK if _has_placeholder(value) else None
+        if _has_placeholder(value):
+            return FULL_MASK
+        return None
     if isinstance(value, Mapping):
-        masks = {key: mask for key, item in value.items() if (mask := _build_mask(item)) is not None}
-        return SecretMask(fields=masks) if masks else None
+        masks = {}
+        for key, item in value.items():
+            mask = _build_mask(item)
+            if mask is not None:
+                masks[key] = mask
+        if not masks:
+            return None
+        return SecretMask(fields=masks)
     if isinstance(value, list | tuple):
         return build_list_mask([(item, _build_mask(item)) for item in value])
     return None
@@ -265,9 +286,8 @@ def _iter_masked_strings(
 ) -> Iterator[str]:
     """Yield the strings at the mask's secret paths.
 
-    Among objects without names, such as a policy's statements, any can be the secret one, so only the
-    recorded strings are left out. Other elements that cannot be paired with recorded ones are included if the
-    whole list is secret or, with `include_uncertain`, unless they equal a recorded non-secret element.
+    With `include_uncertain`, also yield those that only may be secret: user names, hosts, and values whose
+    structure differs from the recorded one.
     """
     if mask is None:
         return
@@ -282,20 +302,32 @@ def _iter_masked_strings(
                     item, mask.get_child(key), include_uncertain=include_uncertain
                 )
     elif isinstance(value, list) and mask.elements:
-        recorded = (
-            set()
-            if include_uncertain or index_by_identity(mask.elements)
-            else {*iter_strings([raw for raw, _ in mask.elements])}
-        )
-        for item in value:
-            element_mask = _get_element_mask(item, mask, include_uncertain)
-            texts = _iter_masked_strings(item, element_mask, include_uncertain=include_uncertain)
-            yield from (text for text in texts if text not in recorded)
+        yield from _iter_element_strings(value, mask, include_uncertain)
     elif include_uncertain:
         yield from iter_strings(value)
 
 
+def _iter_element_strings(items: list[Any], mask: SecretMask, include_uncertain: bool) -> Iterator[str]:
+    """Yield the secret strings of a list's elements."""
+    recorded: set[str] = set()
+    if not include_uncertain and not index_by_identity(mask.elements):
+        # Among objects without names, such as a policy's statements, any can be the secret one. Only the
+        # strings that the state has in plaintext are known not to be secret.
+        recorded = set(iter_strings([raw for raw, _ in mask.elements]))
+
+    for item in items:
+        element_mask = _get_element_mask(item, mask, include_uncertain)
+        for text in _iter_masked_strings(item, element_mask, include_uncertain=include_uncertain):
+            if text not in recorded:
+                yield text
+
+
 def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> SecretMask | None:
+    """Return the mask of a live list element, or None if it is not taken for a secret.
+
+    An element with a recorded name gets that element's mask. An unnamed object gets the masks of all elements
+    together. So does a scalar if the whole list is secret, and anything else with `include_uncertain`.
+    """
     indexed = index_by_identity(mask.elements)
     if indexed is not None and isinstance(item, Mapping):
         name, masks = indexed
@@ -306,4 +338,6 @@ def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> S
             return None
     if not (include_uncertain or isinstance(item, Mapping) or all(child for _, child in mask.elements)):
         return None
-    return None if item in mask.safe_elements else merge_all_masks(child for _, child in mask.elements)
+    if item in mask.safe_elements:
+        return None
+    return merge_all_masks(child for _, child in mask.elements)

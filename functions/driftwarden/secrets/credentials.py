@@ -48,7 +48,9 @@ CREDENTIAL_PROPERTIES: Final = frozenset(
 )
 
 _ARN: Final = re.compile(r"arn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:\d*:\S+")
+"""`arn:aws:secretsmanager:eu-west-1:111122223333:secret:db`, which names a secret but is none."""
 _OPTION: Final = re.compile(r"--?[A-Za-z][\w\-]*")
+"""A command-line option: `-p` or `--db-password`."""
 _USER_OPTIONS: Final = frozenset({"-u", "--user", "--proxy-user"})
 _MAX_DEPTH: Final = 8
 """Nesting limit for embedded documents. Deeper ones are searched as plain text."""
@@ -74,7 +76,9 @@ def _mask_scalars(value: Any, format_mask: MaskFormatter) -> Any:
     def mask(leaf: Any) -> Any:
         if isinstance(leaf, bool) or not isinstance(leaf, str | int | float) or leaf == "":
             return leaf
-        return leaf if isinstance(leaf, str) and is_reference_or_mask(leaf) else format_mask(leaf)
+        if isinstance(leaf, str) and is_reference_or_mask(leaf):
+            return leaf
+        return format_mask(leaf)
 
     return map_leaves(value, mask)
 
@@ -95,38 +99,40 @@ class _CredentialMasker:
 
     def walk(self, value: Any, path: Path) -> Any:
         if isinstance(value, str):
-            return (
-                _mask_scalars(value, self._format_mask)
-                if _is_credential_path(path)
-                else _mask_receiver_url(self._mask_text(value), path)
-            )
+            if _is_credential_path(path):
+                return _mask_scalars(value, self._format_mask)
+            return _mask_receiver_url(self._mask_text(value), path)
         if isinstance(value, Mapping):
             return self._walk_map(value, path)
         if isinstance(value, list | tuple):
             if _is_credential_path(path) and not any(isinstance(item, Mapping) for item in value):
                 return _mask_scalars(value, self._format_mask)
             return self._walk_list(value, path)
-        return _mask_scalars(value, self._format_mask) if _is_credential_path(path) else value
+        if not _is_credential_path(path):
+            return value
+        return _mask_scalars(value, self._format_mask)
 
     def _walk_map(self, value: Mapping[str, Any], path: Path) -> dict[str, Any]:
         secret_field = find_secret_value_field(value, path)
         is_credential = _is_credential_path(path)
-        return {
-            key: _mask_scalars(item, self._format_mask)
-            if key == secret_field
-            or is_shared_secret(value, key)
-            or (is_credential and _is_wrapped_value(key, item))
-            else self.walk(item, (*path, key))
-            for key, item in value.items()
-        }
+
+        masked = {}
+        for key, item in value.items():
+            is_secret_field = key == secret_field or is_shared_secret(value, key)
+            if is_secret_field or (is_credential and _is_wrapped_value(key, item)):
+                masked[key] = _mask_scalars(item, self._format_mask)
+            else:
+                masked[key] = self.walk(item, (*path, key))
+        return masked
 
     def _walk_list(self, value: list[Any] | tuple[Any, ...], path: Path) -> list[Any]:
-        return [
-            _mask_scalars(item, self._format_mask)
-            if isinstance(item, str) and index and is_secret_argument(value[index - 1], item)
-            else self.walk(item, (*path, index))
-            for index, item in enumerate(value)
-        ]
+        masked = []
+        for index, item in enumerate(value):
+            if isinstance(item, str) and index > 0 and is_secret_argument(value[index - 1], item):
+                masked.append(_mask_scalars(item, self._format_mask))
+            else:
+                masked.append(self.walk(item, (*path, index)))
+        return masked
 
     def _mask_text(self, text: str) -> str:
         if self._depth:
@@ -141,10 +147,10 @@ class _CredentialMasker:
                 for span, decoded in iter_base64_texts(text)
                 if nested_masker.walk(decoded, ()) != decoded
             ]
-            if secret_spans:
-                text = replace_spans(
-                    text, secret_spans, self._format_mask(text) if secret_spans == [(0, len(text))] else MASK
-                )
+            if secret_spans == [(0, len(text))]:
+                text = self._format_mask(text)
+            elif secret_spans:
+                text = replace_spans(text, secret_spans, MASK)
         return mask_yaml_credentials(mask_text_credentials(text))
 
 
@@ -168,7 +174,10 @@ def is_in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
         return False
     if len(path) > 1 and isinstance(path[-2], str):
         return _is_secret_pair_name(path[-2], "", path[:-2])
-    pairs = [pair, *(siblings if isinstance(siblings, list | tuple) else ())]
+
+    pairs = [pair]
+    if isinstance(siblings, list | tuple):
+        pairs.extend(siblings)
     return any(
         find_secret_value_field(candidate, path[:-1]) == path[-1]
         for candidate in pairs
@@ -185,7 +194,7 @@ def find_secret_value_field(element: Mapping[str, Any], path: Path) -> str | Non
     if isinstance(kind, str) and kind in _REFERENCE_TYPES:
         return None
     names = [field for field in element if _is_name_field(field) and isinstance(element[field], str)]
-    marked_secret = names and element.get("IsValueSecret") is True
+    marked_secret = bool(names) and element.get("IsValueSecret") is True
     if marked_secret or any(_is_secret_pair_name(element[field], field, path) for field in names):
         return value_field
     return None
@@ -202,6 +211,7 @@ def _is_value_field(name: str) -> bool:
 
 
 def _is_wrapped_value(field: str, value: Any) -> bool:
+    """Match the field that holds the value of a credential object, as in `{"Password": {"Value": ...}}`."""
     return (field in _TYPED_VALUES or _is_value_field(field)) and not isinstance(value, Mapping)
 
 

@@ -1,4 +1,8 @@
-"""Detect whether a deploy changed the declaration of a value."""
+"""Detect whether a deploy changed the declaration of a value.
+
+A scan stores a short hash (a digest) of the declared value, with its credentials masked. If a later scan
+computes another digest, the template has changed there.
+"""
 
 from __future__ import annotations
 
@@ -25,14 +29,17 @@ def digest_declaration(record: ResourceState, path: Path) -> str:
     """
     if not path:
         return ""
-    name, spec = str(path[0]), get_declaration(record.resource_type)
+    name = str(path[0])
+    spec = get_declaration(record.resource_type)
     declared = _narrow(record.resource_type, mask_declaration(record, name), remove_target(path))
     if declared is ABSENT and get_property(record.resource_type, path[:-1]).is_resource_tags:
         declared = record.stack_tags.get(str(path[-1]), ABSENT)
     if declared is ABSENT and spec:
         sources = spec.derived_from.get(name, ())
         declared = {key: record.properties[key] for key in sources if key in record.properties} or ABSENT
-    return "" if declared is ABSENT else digest_value(declared)
+    if declared is ABSENT:
+        return ""
+    return digest_value(declared)
 
 
 def digest_revision(record: ResourceState) -> str:
@@ -50,7 +57,8 @@ def digest_revision(record: ResourceState) -> str:
 
 def mask_declaration(record: ResourceState, name: str) -> Any:
     """Return a declared property, or ABSENT, without credentials that a digest exposes to guessing."""
-    declared, spec = record.properties.get(name, ABSENT), get_declaration(record.resource_type)
+    declared = record.properties.get(name, ABSENT)
+    spec = get_declaration(record.resource_type)
     # Sources, such as code, must show every change.
     if spec and any(name in sources for sources in spec.derived_from.values()):
         return declared
@@ -66,7 +74,9 @@ def _narrow(resource_type: str, declared: Any, path: Path) -> Any:
     """Descend from a top-level value. A JSON string or a list without keys counts as a whole."""
     for depth in range(1, len(path)):
         elements = index_elements(get_property(resource_type, path[:depth]), declared)
-        entries = declared if elements is None else elements
+        entries = declared
+        if elements is not None:
+            entries = elements
         if not isinstance(entries, Mapping):
             break
         declared = entries.get(str(path[depth]), ABSENT)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import html
 import json
+import math
 import unicodedata
 from collections.abc import Iterator
 from typing import Final
@@ -76,6 +77,7 @@ def _encode_url(text: str) -> Iterator[str]:
 
 
 def _lower_escapes(text: str) -> str:
+    """Lowercase only the percent escapes: `A%2FB` becomes `A%2fB`."""
     head, *rest = text.split("%")
     return "%".join((head, *(part[:2].lower() + part[2:] for part in rest)))
 
@@ -85,7 +87,8 @@ def _encode_base64(text: str) -> Iterator[str]:
     data = text.encode("utf-8", "surrogatepass")
     for shift in range(3):
         encoded = base64.b64encode(b"\0" * shift + data)
-        first = -(-8 * shift // 6)
+        # A character holds 6 bits. Keep those that share no bits with the surrounding text.
+        first = math.ceil(8 * shift / 6)
         last = 8 * (shift + len(data)) // 6
         for alphabet in (encoded, encoded.translate(bytes.maketrans(b"+/", b"-_"))):
             yield alphabet[first:last].decode("ascii")

@@ -25,16 +25,25 @@ _MIN_ENTROPY_BITS: Final = 25.0
 _SAMPLE_LENGTH: Final = 128
 """Number of leading characters used to estimate entropy."""
 
-_LETTER_BITS, _DIGIT_BITS, _SEPARATOR_BITS, _SYMBOL_BITS = 4.7, 2.5, 2.0, 5.0
-_WORD_BITS, _MAX_WORD_LENGTH, _MIN_WORD_LENGTH = 11.0, 12, 3
+_LETTER_BITS = 4.7
+_DIGIT_BITS = 2.5
+_SEPARATOR_BITS = 2.0
+_SYMBOL_BITS = 5.0
+_WORD_BITS = 11.0
+_MAX_WORD_LENGTH = 12
+_MIN_WORD_LENGTH = 3
 _RUN: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^A-Za-z0-9]")
+"""A word, a number or one symbol. `Winter2025!` has `Winter`, `2025` and `!`."""
 _MIN_DISTINCT_CHARS: Final = 4
 _IDENTIFIER: Final = re.compile(
-    r"arn:aws[a-z-]*:[a-z0-9-]+:\S+|[0-9]{12}|[a-z]{2}(?:-[a-z]+){1,3}-[0-9][a-z]?"
-    r"|[0-9]{1,3}(?:\.[0-9]{1,3}){3}(?:/[0-9]{1,2})?"
+    r"arn:aws[a-z-]*:[a-z0-9-]+:\S+"  # arn:aws:s3:::bucket
+    r"|[0-9]{12}"  # 111122223333
+    r"|[a-z]{2}(?:-[a-z]+){1,3}-[0-9][a-z]?"  # eu-west-1 or eu-west-1a
+    r"|[0-9]{1,3}(?:\.[0-9]{1,3}){3}(?:/[0-9]{1,2})?"  # 10.0.0.1 or 10.0.0.0/8
 )
 
 _TOKEN: Final = re.compile(r"""[^\s\-_./:,;=+&?@'"(){}\[\]]{8,}""")
+"""Eight or more characters without a separator, such as `x7Kq9mP2` in `key=x7Kq9mP2;`."""
 _NOT_WORDS: Final = re.compile(
     r"""(?=.*\D).*[^A-Za-z]       # letters with a digit or a symbol
     | \d{13} | .{32}              # too long for a number, or for words
@@ -42,15 +51,21 @@ _NOT_WORDS: Final = re.compile(
     | .*(?i:[^aeiouy\d]{5})       # five consonants""",
     re.VERBOSE,
 )
-_GROUPS: Final = re.compile(r"\b[^\W_]{4,7}([- ][^\W_]{4,7}){3}|(\b(?=\w*\d)(?=\w*[A-Za-z])\w{4,7}\b\W?){3}")
-"""Matches a passphrase or a licence key, such as `correct-horse-battery-staple` or `A1B2-C3D4-E5F6`."""
+"""A `_TOKEN` that does not read as words or a number, such as `x7Kq9mP2` or `qzxvbnta`."""
+_FOUR_WORDS: Final = r"\b[^\W_]{4,7}([- ][^\W_]{4,7}){3}"
+"""A passphrase: `correct-horse-battery-staple`."""
+_LICENCE_KEY: Final = r"(\b(?=\w*\d)(?=\w*[A-Za-z])\w{4,7}\b\W?){3}"
+"""Three groups that each have letters and digits: `A1B2-C3D4-E5F6`."""
+_GROUPS: Final = re.compile(f"{_FOUR_WORDS}|{_LICENCE_KEY}")
 _SHORT_TOKENS: Final = re.compile(r"(\b(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)\w{3,7}\b\W?){2}")
 """Matches a password whose symbols split it into parts that are too short for `_TOKEN`, such as `xK9#mP2`."""
 
 _USER_NAME: Final = re.compile(r"(?:user|username|userid|login|loginname|usr|uid|email|emailaddress)s?")
 _HOST_NAME: Final = re.compile(r"(?:host|hostname|endpoint|server|address|domain)s?")
 _HOST: Final = re.compile(r"(?:[a-z0-9-]+\.)+[a-z]{2,24}(?::[0-9]{1,5})?", re.IGNORECASE)
+"""`db.example.com` or `db.example.com:5432`."""
 _WORDS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
+"""One word of a name. `DBUserName` has `DB`, `User` and `Name`."""
 
 
 def is_distinctive(text: str, *, is_no_echo: bool = False) -> bool:
@@ -58,9 +73,12 @@ def is_distinctive(text: str, *, is_no_echo: bool = False) -> bool:
 
     People choose NoEcho values, so those qualify unless they are a single word.
     """
+    min_bits = _MIN_ENTROPY_BITS
+    if is_no_echo:
+        min_bits = _WORD_BITS + _SEPARATOR_BITS
     return (
         len(text) >= MIN_SECRET_LENGTH
-        and estimate_entropy(text) >= (_WORD_BITS + _SEPARATOR_BITS if is_no_echo else _MIN_ENTROPY_BITS)
+        and estimate_entropy(text) >= min_bits
         and len(set(text[:_SAMPLE_LENGTH])) >= _MIN_DISTINCT_CHARS
         and not _IDENTIFIER.fullmatch(text)
     )
@@ -90,7 +108,8 @@ def estimate_entropy(text: str) -> float:
 def is_username_or_host(name: str, value: str) -> bool:
     """Return whether a JSON key or parameter name identifies its value as a user name or host name."""
     words = _WORDS.findall(name)
-    last_two_words, last_word = "".join(words[-2:]).lower(), "".join(words[-1:]).lower()
+    last_two_words = "".join(words[-2:]).lower()
+    last_word = "".join(words[-1:]).lower()
     if _USER_NAME.fullmatch(last_two_words) or _USER_NAME.fullmatch(last_word):
         return True
     return bool(_HOST_NAME.fullmatch(last_word) and _HOST.fullmatch(value))
@@ -101,7 +120,9 @@ def _estimate_run_entropy(run: str) -> float:
     if run[0].isdigit():
         return _DIGIT_BITS * size
     if not (run.isascii() and run.isalpha()):
-        return _SEPARATOR_BITS if run in "-_./: @" else _SYMBOL_BITS
+        if run in "-_./: @":
+            return _SEPARATOR_BITS
+        return _SYMBOL_BITS
     if size < _MIN_WORD_LENGTH:
         return _LETTER_BITS * size
     return _WORD_BITS + _LETTER_BITS * max(0, size - _MAX_WORD_LENGTH)

@@ -17,9 +17,12 @@ from driftwarden.secrets.matcher import Span
 
 _MAX_LAYERS: Final = 3
 _ESCAPE: Final = re.compile(
-    r"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z][A-Za-z0-9]{1,31});"
-    r"|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}|\\x[0-9a-fA-F]{2}"
-    r"|\\[\"'\\/bfnrt]|(?:%[0-9a-fA-F]{2})+"
+    r"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z][A-Za-z0-9]{1,31});"  # HTML: &#233; &#xE9; &eacute;
+    r"|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}"  # A surrogate pair: \ud83d\ude00
+    r"|\\u[0-9a-fA-F]{4}"  # \u00e9
+    r"|\\x[0-9a-fA-F]{2}"  # \xe9
+    r"|\\[\"'\\/bfnrt]"  # \n or \"
+    r"|(?:%[0-9a-fA-F]{2})+"  # URL: %C3%A9
 )
 _CONTROL_ESCAPES: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 
@@ -29,9 +32,10 @@ class UnescapedText:
 
     def __init__(self, text: str) -> None:
         parts: list[str] = []
-        self._starts: list[int] = []
-        self._escapes: list[tuple[int, Span]] = []
-        consumed = size = 0
+        self._starts: list[int] = []  # Where each decoded escape starts in the unescaped text.
+        self._escapes: list[tuple[int, Span]] = []  # Its decoded length, and its span in the original.
+        consumed = 0  # Characters read from the original.
+        size = 0  # Characters written to the unescaped text.
         for match in _ESCAPE.finditer(text):
             decoded = _unescape(match[0])
             parts += [text[consumed : match.start()], decoded]
@@ -49,21 +53,29 @@ class UnescapedText:
 
     def to_original_span(self, span: Span) -> Span:
         """Map a span of the unescaped text to the original text."""
-        return self._locate_character(span[0])[0], self._locate_character(span[1] - 1)[1]
+        start, end = span
+        original_start, _ = self._locate_character(start)
+        _, original_end = self._locate_character(end - 1)
+        return original_start, original_end
 
     def _locate_character(self, position: int) -> Span:
+        """Return the original span of one unescaped character, counting from the nearest earlier escape."""
         index = bisect_right(self._starts, position) - 1
         if index < 0:
             return position, position + 1
         size, (start, end) = self._escapes[index]
         offset = position - self._starts[index] - size
-        return (start, end) if offset < 0 else (end + offset, end + offset + 1)
+        if offset < 0:
+            return start, end
+        return end + offset, end + offset + 1
 
 
 def iter_unescaped(text: str) -> Iterator[tuple[str, list[UnescapedText]]]:
     """Yield the text after each of up to three unescaping passes, with the layers decoded so far."""
     layers: list[UnescapedText] = []
-    while len(layers) < _MAX_LAYERS and ("&" in text or "\\" in text or "%" in text):
+    while len(layers) < _MAX_LAYERS:
+        if not ("&" in text or "\\" in text or "%" in text):
+            return
         layer = UnescapedText(text)
         if not layer.changed:
             return

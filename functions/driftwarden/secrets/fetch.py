@@ -41,6 +41,8 @@ _MAX_WORKERS: Final = 8
 _MAX_VERSIONS: Final = 100
 """Secrets Manager keeps this many versions of a secret."""
 _ARN_COLONS: Final = 5
+_CALLER_ARN: Final = re.compile(r"arn:([\w-]+):(?:sts|iam)::(\d{12}):")
+"""The caller in an error message: `arn:aws:sts::111122223333:`. The groups are its partition and account."""
 
 _NOT_FOUND_CODES: Final = frozenset(
     {"ResourceNotFoundException", "ParameterNotFound", "ParameterVersionNotFound"}
@@ -67,7 +69,8 @@ class SecretSource:
         """Whether the source selects no version. Batch responses do not reliably distinguish versions."""
         is_arn = self.name.startswith("arn:")
         if self.service == PARAMETER_STORE:
-            return self.name.count(":") == (_ARN_COLONS if is_arn else 0)
+            colons_without_version = _ARN_COLONS if is_arn else 0
+            return self.name.count(":") == colons_without_version
         return not self.version and not self.stage
 
     def select_version(self, version: str) -> SecretSource:
@@ -112,7 +115,9 @@ def group_into_batches(sources: Iterable[SecretSource]) -> Iterator[tuple[Secret
     ordered = sorted(sources, key=_get_batch_key)
     for (service, _, _, batchable), members in groupby(ordered, key=_get_batch_key):
         group = list(members)
-        size = _BATCH_SIZES[service] if batchable else 1
+        size = 1
+        if batchable:
+            size = _BATCH_SIZES[service]
         for start in range(0, len(group), size):
             yield tuple(group[start : start + size])
 
@@ -124,7 +129,10 @@ def fetch_secrets(clients: Clients, group: tuple[SecretSource, ...]) -> dict[Sec
     A denied batch call or one bad source therefore does not fail the others. The reason of a failure
     completes a sentence that starts with the reference.
     """
-    results = _fetch_batch(clients, group) if len(group) > 1 else {}
+    results: dict[SecretSource, Resolution] = {}
+    if len(group) > 1:
+        results = _fetch_batch(clients, group)
+
     remaining = [source for source in group if source not in results]
     fetched = map_concurrently(partial(_fetch_one, clients), remaining, _MAX_WORKERS)
     return results | dict(zip(remaining, fetched, strict=True))
@@ -133,11 +141,11 @@ def fetch_secrets(clients: Clients, group: tuple[SecretSource, ...]) -> dict[Sec
 def list_earlier_versions(clients: Clients, source: SecretSource) -> list[SecretSource]:
     """Return a secret's earlier versions, newest first, or only AWSPREVIOUS if listing fails."""
     try:
-        versions = (
-            clients.retrying_client(source.service, source.region)
-            .list_secret_version_ids(SecretId=source.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS)
-            .get("Versions", [])
+        client = clients.retrying_client(source.service, source.region)
+        response = client.list_secret_version_ids(
+            SecretId=source.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS
         )
+        versions = response.get("Versions", [])
     except (BotoCoreError, ClientError):
         return [replace(source, stage="AWSPREVIOUS")]
     return [
@@ -152,11 +160,14 @@ def _get_batch_key(source: SecretSource) -> tuple[str, str, bool, bool]:
 
 
 def _fetch_batch(clients: Clients, group: tuple[SecretSource, ...]) -> dict[SecretSource, Resolution]:
-    get_values = _batch_get_secrets if group[0].service == SECRETS_MANAGER else _batch_get_parameters
+    first = group[0]
+    names = [source.name for source in group]
     try:
-        results = get_values(
-            clients.retrying_client(group[0].service, group[0].region), [source.name for source in group]
-        )
+        client = clients.retrying_client(first.service, first.region)
+        if first.service == SECRETS_MANAGER:
+            results = _batch_get_secrets(client, names)
+        else:
+            results = _batch_get_parameters(client, names)
     except (BotoCoreError, ClientError):
         return {}
     return {source: results[source.name] for source in group if source.name in results}
@@ -168,7 +179,7 @@ def _batch_get_secrets(client: Any, names: list[str]) -> dict[str, Resolution]:
     https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_BatchGetSecretValue.html
     """
     results: dict[str, Resolution] = {}
-    key = "ARN" if names[0].startswith("arn:") else "Name"
+    key = _get_name_field(names)
     request: dict[str, Any] = {"SecretIdList": names}
     while True:
         page = client.batch_get_secret_value(**request)
@@ -182,14 +193,23 @@ def _batch_get_secrets(client: Any, names: list[str]) -> dict[str, Resolution]:
 
 def _batch_get_parameters(client: Any, names: list[str]) -> dict[str, Resolution]:
     page = client.get_parameters(Names=names, WithDecryption=True)
-    key = "ARN" if names[0].startswith("arn:") else "Name"
+    key = _get_name_field(names)
     return {parameter.get(key, ""): _parse_parameter(parameter) for parameter in page.get("Parameters", ())}
 
 
+def _get_name_field(names: list[str]) -> str:
+    """Return the response field that has the same form as the requested names."""
+    if names[0].startswith("arn:"):
+        return "ARN"
+    return "Name"
+
+
 def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
-    get_value = _get_secret if source.service == SECRETS_MANAGER else _get_parameter
     try:
-        return get_value(clients.retrying_client(source.service, source.region), source)
+        client = clients.retrying_client(source.service, source.region)
+        if source.service == SECRETS_MANAGER:
+            return _get_secret(client, source)
+        return _get_parameter(client, source)
     except ClientError as error:
         code = get_error_code(error)
         reason = _describe_error(source, code, get_error_message(error))
@@ -203,8 +223,13 @@ def _fetch_one(clients: Clients, source: SecretSource) -> Resolution:
 
 
 def _get_secret(client: Any, source: SecretSource) -> Resolution:
-    selectors = {"VersionStage": source.stage, "VersionId": source.version}
-    response = client.get_secret_value(SecretId=source.name, **{k: v for k, v in selectors.items() if v})
+    request = {"SecretId": source.name}
+    if source.stage:
+        request["VersionStage"] = source.stage
+    if source.version:
+        request["VersionId"] = source.version
+
+    response = client.get_secret_value(**request)
     if "SecretString" not in response:
         return UnresolvedReference(reason="refers to a binary secret: store it as a SecretString")
     return ResolvedReference(text=response["SecretString"])
@@ -225,17 +250,18 @@ def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
 
 
 def _describe_error(source: SecretSource, code: str, message: str) -> str:
-    kind, action = (
-        ("secret", GET_SECRET) if source.service == SECRETS_MANAGER else ("parameter", GET_PARAMETER)
-    )
+    if source.service == SECRETS_MANAGER:
+        kind = "secret"
+        action = GET_SECRET
+    else:
+        kind = "parameter"
+        action = GET_PARAMETER
+
     detail = f"in {source.region} ({code or 'no error code'})"
     if code in ACCESS_DENIED_CODES:
-        return f"was denied {detail}: " + (
-            describe_other_policy(message)
-            or join_advice(
-                f"grant {action} on the {kind}, and {DECRYPT} on its KMS key", _advise(source, message)
-            )
-        )
+        grant = f"grant {action} on the {kind}, and {DECRYPT} on its KMS key"
+        advice = describe_other_policy(message) or join_advice(grant, _advise(source, message))
+        return f"was denied {detail}: {advice}"
     if code in _NOT_FOUND_CODES:
         return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"
     return f"could not be read {detail}: scan again, or check {action} on the {kind}"
@@ -245,8 +271,11 @@ def _advise(source: SecretSource, message: str) -> str:
     """Name the missing setting. An explicit deny means that a SecureString is not listed in `secrets`."""
     if re.search(r"kms:Decrypt|Access to KMS", message) and "explicit deny" not in message:
         return format_key_advice(find_denied_resource(message))
-    caller = re.search(r"arn:([\w-]+):(?:sts|iam)::(\d{12}):", message)
-    partition, account = caller.groups() if caller else ("aws", "<account id>")
+
+    partition = "aws"
+    account = "<account id>"
+    if caller := _CALLER_ARN.search(message):
+        partition, account = caller.groups()
     prefix = f"arn:{partition}:{source.service}:{source.region}:{account}"
     if source.name.startswith("arn:"):
         arn = source.name

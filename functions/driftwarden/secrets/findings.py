@@ -14,12 +14,13 @@ from driftwarden.compare.elements import (
     unwrap_pair,
 )
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.findings import Finding, Kind, Suppression
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, SecretText, Severity, SeverityLevel
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, prune
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
+from driftwarden.secrets.aliases import map_path_keys
 from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.redact import Redactor
@@ -28,9 +29,15 @@ from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
 MASKED_VALUE: Final = mark_redacted(MASK)
 _FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")
+"""The ` (#1f3a)` in `*** (#1f3a)`."""
 _WORD: Final = re.compile(r"""[^\s"'\\,;=&{}\[\]]+""")
+"""Text between spaces, quotes and delimiters. `user=app;port=5432` has four words."""
 _NOT_A_CREDENTIAL: Final = re.compile(
-    r".{,5}|\W+|(?!A[KS]IA)[A-Z_]+|(?i:enabled|disabled|required|optional)|/[\w./-]+"
+    r".{,5}"  # A short word, such as false
+    r"|\W+"  # Only symbols
+    r"|(?!A[KS]IA)[A-Z_]+"  # A keyword such as AWS_IAM, but no access key id
+    r"|(?i:enabled|disabled|required|optional)"
+    r"|/[\w./-]+"  # A parameter name, such as /prod/db/password
 )
 """Flags, keywords and parameter names, which are masked only because of the name of their field."""
 _UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
@@ -50,13 +57,17 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         baseline: The resolved baseline that was compared.
         record: The resource's entry in the state file.
     """
-    path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
+    path = _get_masking_path(difference)
     expected = mask_value(path, difference.expected, baseline, record, is_expected=True)
     live = mask_value(path, difference.live, baseline, record)
     if has_pairs(get_property(record.resource_type, path[:-1])):
-        expected, live = unwrap_pair(expected), unwrap_pair(live)
+        expected = unwrap_pair(expected)
+        live = unwrap_pair(live)
     if difference.hides_values:
-        expected, live = (NO_VALUE if value is ABSENT else MASKED_VALUE for value in (expected, live))
+        expected = _hide(expected)
+        live = _hide(live)
+
+    severity = difference.severity or _UNRATED
     return Finding(
         logical_id=record.logical_id,
         resource_type=record.resource_type,
@@ -65,15 +76,34 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         source=difference.source,
         expected=_replace_markers(expected),
         live=_replace_markers(live),
-        severity=baseline.redactor.redact_reason(difference.severity or _UNRATED),
-        suppression=difference.suppression and baseline.redactor.redact_reason(difference.suppression),
-        revertible=difference.revertible and not (difference.severity or _UNRATED).is_leaked_key,
+        severity=baseline.redactor.redact_reason(severity),
+        suppression=_redact_suppression(difference.suppression, baseline.redactor),
+        revertible=difference.revertible and not severity.is_leaked_key,
         since=difference.since,
         seen_as_drift=difference.seen_as_drift,
         awaits_deployment=difference.is_foreign.awaits_deployment,
         trusted_roles=tuple(map(baseline.redactor.redact_text, difference.trusted_roles)),
         evidence=difference.evidence,
     )
+
+
+def _get_masking_path(difference: Difference) -> Path:
+    if difference.kind is Kind.ADDITION:
+        return _CHILD_PATH
+    return difference.path
+
+
+def _hide(value: Redacted) -> Redacted:
+    """Show only whether a value exists."""
+    if value is ABSENT:
+        return NO_VALUE
+    return MASKED_VALUE
+
+
+def _redact_suppression(suppression: Suppression | None, redactor: Redactor) -> Suppression | None:
+    if suppression is None:
+        return None
+    return redactor.redact_reason(suppression)
 
 
 def _replace_markers(value: Redacted) -> Redacted:
@@ -92,18 +122,18 @@ def _replace_markers(value: Redacted) -> Redacted:
 
 def mask_path(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> RedactedPath:
     """Return a difference's path without secrets. An element's key shows no more than the masked element."""
-    path, is_removed = difference.path, difference.live is ABSENT
-    prop, element = (
-        get_property(record.resource_type, path[:-1]),
-        difference.expected if is_removed else difference.live,
-    )
+    path = difference.path
+    is_removed = difference.live is ABSENT
+    prop = get_property(record.resource_type, path[:-1])
+    element = difference.expected if is_removed else difference.live
     if is_list_element(prop, element):
         masked = mask_value(path, element, baseline, record, is_expected=is_removed)
-        if (key := get_element_key(prop, masked)) != get_element_key(prop, element):
+        key = get_element_key(prop, masked)
+        if key != get_element_key(prop, element):
             path = (*path[:-1], strip_fingerprints(key or MASK))
     path = add_target(path, difference.target)
-    keys = baseline.original_keys
-    return baseline.redactor.redact_path(tuple(keys.get(k, k) if isinstance(k, str) else k for k in path))
+    path = map_path_keys(path, lambda name: baseline.original_keys.get(name, name))
+    return baseline.redactor.redact_path(path)
 
 
 def mask_value(
@@ -120,30 +150,45 @@ def mask_value(
     """
     if is_list_element(get_property(record.resource_type, path[:-1]), value):
         masked = mask_value(path[:-1], [value], baseline, record, is_expected=is_expected)
-        return mark_redacted(masked[0]) if isinstance(masked, list) else MASKED_VALUE
+        if not isinstance(masked, list):
+            return MASKED_VALUE
+        return mark_redacted(masked[0])
     mask = get_mask_at(baseline.mask, path)
-    masked = _mask_expected(path, value, baseline, mask) if is_expected else apply_mask(value, mask)
+    if is_expected:
+        masked = _mask_expected(path, value, baseline, mask)
+    else:
+        masked = apply_mask(value, mask)
     return _redact_value(masked, path, baseline, record)
 
 
 def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
     """Return whether redaction hides a word of the live value that the expected value does not have."""
-    path = _CHILD_PATH if difference.kind is Kind.ADDITION else difference.path
+    path = _get_masking_path(difference)
     if difference.unhashed and contains_unknown(difference.unhashed.expected):
         # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
         baseline = replace(baseline, redactor=Redactor())
     difference = difference.unhashed or difference
     redacted = _redact_value(difference.live, path, baseline, record)
-    live, shown, expected = (
-        {word for text in iter_strings(value) for word in _WORD.findall(text)}
-        for value in (difference.live, redacted, (difference.parent or difference).expected)
-    )
-    return not all(map(_NOT_A_CREDENTIAL.fullmatch, live - shown - expected))
+
+    whole = difference.parent or difference
+    hidden_words = _collect_words(difference.live) - _collect_words(redacted)
+    new_words = hidden_words - _collect_words(whole.expected)
+    return not all(map(_NOT_A_CREDENTIAL.fullmatch, new_words))
+
+
+def _collect_words(value: Any) -> set[str]:
+    return {word for text in iter_strings(value) for word in _WORD.findall(text)}
 
 
 def strip_fingerprints(value: Any) -> Any:
     """Return a redacted value without the fingerprints of its masks, which differ in every scan."""
-    return map_leaves(value, lambda leaf: _FINGERPRINT.sub("", leaf) if isinstance(leaf, str) else leaf)
+
+    def strip(leaf: Any) -> Any:
+        if isinstance(leaf, str):
+            return _FINGERPRINT.sub("", leaf)
+        return leaf
+
+    return map_leaves(value, strip)
 
 
 def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
@@ -160,7 +205,9 @@ def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
     def restore(leaf: Any) -> Any:
         if isinstance(leaf, SecretText):
             return baseline.originals.get(leaf, MASK)
-        return MASK if leaf is UNKNOWN else leaf
+        if leaf is UNKNOWN:
+            return MASK
+        return leaf
 
     return map_leaves(value, restore)
 
@@ -169,9 +216,10 @@ def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: Re
     def format_mask(credential: Any) -> str:
         return f"{MASK} (#{baseline.redactor.fingerprint(credential)})"
 
-    parent = get_nested_value(baseline.display_values, path[:-1]) if path else ABSENT
-    siblings = get_nested_value(baseline.display_values, path[:-2]) if len(path) > 1 else ABSENT
+    parent = get_nested_value(baseline.display_values, path[:-1])
+    siblings = get_nested_value(baseline.display_values, path[:-2])
     if is_in_secret_pair(path, parent, siblings):
+        # The pair's name is outside `value`, so mask it as if it stood under a credential's name.
         value = mask_credentials(value, ("Password",), "", format_mask)
     value = mask_credentials(value, path, record.resource_type, format_mask)
     return baseline.redactor.redact(map_keys(value, lambda key: baseline.original_keys.get(key, key)))

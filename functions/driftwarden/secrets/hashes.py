@@ -1,4 +1,8 @@
-"""Find secrets in a text when only keyed hashes of them are known."""
+"""Find secrets in a text when only keyed hashes of them are known.
+
+A scan stores an entry for a secret instead of its value. A later scan can then still mask that secret, even
+after it has moved to another property.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from typing import Final
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 
 HASH_PATTERN: Final = r"^[1-9]\d{0,4}:[0-9a-f]{4}:[0-9a-f]{32}$"
-"""`length:prefix:digest`. The 16-bit hash of the first characters makes a search one hash per position."""
+"""`length:prefix:digest`, such as `12:9f3a:<32 digits>`. The prefix is a short hash of the secret's start."""
 
 
 def hash_secret(key: bytes, secret: str) -> str:
@@ -32,24 +36,31 @@ class HashMatcher:
         self._key = key
         self._pending: defaultdict[str, set[str]] = defaultdict(set)
         for entry in entries:
-            self._pending[entry.split(":")[1]].add(entry)
+            prefix = entry.split(":")[1]
+            self._pending[prefix].add(entry)
 
     def find_new(self, text: str) -> Iterator[str]:
         """Yield the secrets in a text that no earlier call has yielded. A short one matches only whole."""
         if not any(self._pending.values()):
             return
-        for start in range(max(len(text) - MIN_SECRET_LENGTH, 0) + 1):
-            if entries := self._pending.get(_hash_prefix(self._key, text, start)):
-                for length in set(map(get_secret_length, entries)):
-                    if (entry := hash_secret(self._key, secret := text[start : start + length])) in entries:
-                        entries.remove(entry)
-                        yield secret
+
+        last_start = max(len(text) - MIN_SECRET_LENGTH, 0)
+        for start in range(last_start + 1):
+            # One short hash rules out almost every position.
+            entries = self._pending.get(_hash_prefix(self._key, text, start))
+            if not entries:
+                continue
+            for length in set(map(get_secret_length, entries)):
+                candidate = text[start : start + length]
+                entry = hash_secret(self._key, candidate)
+                if entry in entries:
+                    entries.remove(entry)
+                    yield candidate
 
 
 def _hash_prefix(key: bytes, text: str, start: int) -> str:
-    return hashlib.blake2s(
-        _encode(text[start : start + MIN_SECRET_LENGTH]), key=key, digest_size=2
-    ).hexdigest()
+    prefix = _encode(text[start : start + MIN_SECRET_LENGTH])
+    return hashlib.blake2s(prefix, key=key, digest_size=2).hexdigest()
 
 
 def _encode(text: str) -> bytes:

@@ -40,8 +40,12 @@ class SecretMask:
 
     def get_child(self, name: Any) -> SecretMask | None:
         """Return a field's mask, falling back to a case-insensitive match because AWS may change case."""
-        child = get_ignoring_case(self.fields, name) if isinstance(name, str) else self.fields.get(name)
-        return None if child is ABSENT else child
+        if not isinstance(name, str):
+            return self.fields.get(name)
+        child = get_ignoring_case(self.fields, name)
+        if isinstance(child, SecretMask):
+            return child
+        return None
 
 
 FULL_MASK: Final = SecretMask(secret=True)
@@ -84,7 +88,9 @@ def apply_mask(value: Any, mask: SecretMask | None, allowed_texts: frozenset[str
     if mask is None or value is ABSENT:
         return value
     if mask.secret:
-        return value if isinstance(value, str) and value in allowed_texts else MASK
+        if isinstance(value, str) and value in allowed_texts:
+            return value
+        return MASK
     if value in (None, "", {}, []):
         return value
     if isinstance(value, Mapping) and mask.fields:
@@ -114,12 +120,15 @@ def _has_key(value: Any, part: str | int) -> bool:
 def _descend(mask: SecretMask, part: str | int) -> SecretMask | None:
     if mask.fields:
         # An index into a recorded map means that the structures differ, so mask everything.
-        return mask.get_child(part) if isinstance(part, str) else FULL_MASK
-    named = [
-        element_mask
-        for raw, element_mask in mask.elements
-        if isinstance(part, str) and isinstance(raw, Mapping) and part in map(raw.get, _IDENTITY_FIELDS)
-    ]
+        if not isinstance(part, str):
+            return FULL_MASK
+        return mask.get_child(part)
+
+    named = []
+    if isinstance(part, str):
+        for raw, element_mask in mask.elements:
+            if isinstance(raw, Mapping) and part in map(raw.get, _IDENTITY_FIELDS):
+                named.append(element_mask)
     return merge_all_masks(named or (element_mask for _, element_mask in mask.elements))
 
 
@@ -147,7 +156,9 @@ def _mask_list(
             identity = item.get(name)
             if isinstance(identity, str) and identity in masks:
                 return apply_mask(item, masks[identity], allowed_texts)
-        return item if item in mask.safe_elements else apply_mask(item, combined_mask, allowed_texts)
+        if item in mask.safe_elements:
+            return item
+        return apply_mask(item, combined_mask, allowed_texts)
 
     return [mask_element(item) for item in values]
 
@@ -161,11 +172,14 @@ def index_by_identity(
         `(field name, masks by field value)`, or None if the elements share no such non-secret field.
     """
     for name in _IDENTITY_FIELDS:
-        if all(
-            isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements
-        ) and not any(mask and name in mask.fields for _, mask in elements):
-            masks: dict[str, SecretMask | None] = {}
-            for raw, mask in elements:
-                masks[raw[name]] = merge_masks(masks.get(raw[name]), mask)
-            return name, masks
+        if not all(isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements):
+            continue
+        is_secret_field = any(mask and name in mask.fields for _, mask in elements)
+        if is_secret_field:
+            continue
+
+        masks: dict[str, SecretMask | None] = {}
+        for raw, mask in elements:
+            masks[raw[name]] = merge_masks(masks.get(raw[name]), mask)
+        return name, masks
     return None

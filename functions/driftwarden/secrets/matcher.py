@@ -1,4 +1,7 @@
-"""Search a text for many strings at once, using an n-gram index.
+"""Search a text for many strings at once, using an index of n-grams (substrings of four characters).
+
+`abcdefgh` is indexed under `abcd`, `bcde`, `cdef`, `defg` and `efgh`. A search then needs to look up only
+every fifth n-gram of a text, because one of these five must be among them.
 
 The standard library has no multi-string search. A regular expression would try every string at every
 position, and a C automaton would add a binary dependency for a few hundred strings.
@@ -11,6 +14,7 @@ from typing import Final
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 
 Span = tuple[int, int]
+"""The start and the end of a substring, as in a slice."""
 
 _NGRAM_LENGTH: Final = 4
 _STRIDE: Final = MIN_SECRET_LENGTH - _NGRAM_LENGTH + 1
@@ -26,12 +30,15 @@ class MultiStringMatcher:
 
     def add(self, pattern: str) -> None:
         """Index a pattern by its least shared n-grams, since secrets often share a prefix (`postgres://`)."""
-        index, last = self._index, len(pattern) - MIN_SECRET_LENGTH
+        index = self._index
+        last = len(pattern) - MIN_SECRET_LENGTH
         # The middle n-gram of a window overlaps all the others, so it represents the window.
-        bucket_sizes = [
-            (len(index.get(pattern[position + _MIDDLE : position + _MIDDLE + _NGRAM_LENGTH], ())), position)
-            for position in (0, last // 2, last)
-        ]
+        bucket_sizes = []
+        for position in (0, last // 2, last):
+            middle = position + _MIDDLE
+            bucket = index.get(pattern[middle : middle + _NGRAM_LENGTH], ())
+            bucket_sizes.append((len(bucket), position))
+
         _, start = min(bucket_sizes)
         for offset in range(start, start + _STRIDE):
             index.setdefault(pattern[offset : offset + _NGRAM_LENGTH], []).append((offset, pattern))
@@ -44,13 +51,15 @@ class MultiStringMatcher:
         spans = []
         for position in range(0, len(text) - _NGRAM_LENGTH + 1, _STRIDE):
             candidates = index.get(text[position : position + _NGRAM_LENGTH])
-            if candidates is not None:
-                spans += [
-                    (position - offset, position - offset + len(pattern))
-                    for offset, pattern in candidates
-                    if text.startswith(pattern, position - offset)
-                    and not (pattern.isdigit() and _is_within_number(text, position - offset, len(pattern)))
-                ]
+            if candidates is None:
+                continue
+            for offset, pattern in candidates:
+                start = position - offset
+                if not text.startswith(pattern, start):
+                    continue
+                if pattern.isdigit() and _is_within_number(text, start, len(pattern)):
+                    continue
+                spans.append((start, start + len(pattern)))
         return spans
 
 
@@ -58,16 +67,19 @@ def merge_spans(spans: list[Span]) -> list[Span]:
     """Merge overlapping and adjacent spans, so that overlapping secrets are masked completely."""
     result: list[Span] = []
     for start, end in sorted(spans):
-        if result and start <= result[-1][1]:
-            result[-1] = (result[-1][0], max(end, result[-1][1]))
-        else:
-            result.append((start, end))
+        if result:
+            last_start, last_end = result[-1]
+            if start <= last_end:
+                result[-1] = (last_start, max(end, last_end))
+                continue
+        result.append((start, end))
     return result
 
 
 def replace_spans(text: str, spans: list[Span], mask: str) -> str:
     """Replace each span with `mask`. The spans must be sorted and must not overlap."""
-    parts, consumed = [], 0
+    parts = []
+    consumed = 0
     for start, end in spans:
         parts += [text[consumed:start], mask]
         consumed = end

@@ -1,4 +1,8 @@
-"""Mask the entries to which a missing secret may have moved. This needs no snapshot."""
+"""Mask the entries to which a missing secret may have moved. This needs no snapshot.
+
+For example, someone renames the secret variable `A` to `B`. The template does not mark `B` as secret. Because
+`A` is missing, every new or changed variable is masked.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +22,13 @@ def mask_moved_secrets(baseline: ResolvedBaseline, resource_type: str, live: Pro
     """Return the baseline with a mask on each changed or unexpected entry beside a missing secret one."""
     if baseline.mask is None:
         return baseline
-    return replace(
-        baseline, mask=_widen(get_root_context(resource_type), baseline.mask, baseline.display_values, live)
-    )
+    mask = _widen(get_root_context(resource_type), baseline.mask, baseline.display_values, live)
+    return replace(baseline, mask=mask)
 
 
 def _widen(prop: PropertyContext, mask: SecretMask, expected: Any, live: Any) -> SecretMask:
-    expected, live = try_parse_json(expected), try_parse_json(live)
+    expected = try_parse_json(expected)
+    live = try_parse_json(live)
     if isinstance(live, list):
         return _widen_list(prop, mask, live)
     if not (isinstance(expected, Mapping) and isinstance(live, Mapping)):
@@ -41,17 +45,23 @@ def _widen(prop: PropertyContext, mask: SecretMask, expected: Any, live: Any) ->
 
 
 def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> SecretMask:
-    """Add elements. An unexpected live element is already masked like all of them together."""
-    field, _ = index_by_identity(mask.elements) or ("", {})
+    """Return a list's mask with further masks for the elements that a secret may have moved to.
+
+    A new live element needs none, because it already gets the masks of all recorded elements.
+    """
+    name_field, _ = index_by_identity(mask.elements) or ("", {})
     changed = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
     added: list[tuple[Any, SecretMask | None]] = []
-    for raw, child in mask.elements:
-        if child is None or not isinstance(raw, Mapping):
+    for raw, element_mask in mask.elements:
+        if element_mask is None or not isinstance(raw, Mapping):
             continue
-        same = [item for item in changed if item.get(field) == raw.get(field)]
-        masks = [_widen(prop.element, child, raw, item) for item in same or changed]
-        if child not in masks or not same:
+        same_name = [item for item in changed if item.get(name_field) == raw.get(name_field)]
+        masks = [_widen(prop.element, element_mask, raw, item) for item in same_name or changed]
+        if element_mask not in masks or not same_name:
             added.append((raw, merge_all_masks(masks)))
-        if not same:
-            added += ((other, child) for other in mask.safe_elements if other not in live)
-    return replace(mask, elements=(*mask.elements, *(pair for pair in added if pair[1])))
+        if not same_name:
+            # The secret element is gone, so any changed element may hold its value now.
+            added += ((other, element_mask) for other in mask.safe_elements if other not in live)
+
+    masked = [(raw, element_mask) for raw, element_mask in added if element_mask]
+    return replace(mask, elements=(*mask.elements, *masked))

@@ -25,23 +25,27 @@ _NON_SECRET_NAMES: Final = frozenset(
      "idempotencytoken", "nexttoken", "continuationtoken", "starttoken", "nextpagetoken"}
 )  # fmt: skip
 _TOKEN_COUNT: Final = re.compile(r"(?:max|min|total|num|count|budget|limit)[a-z]*tokens?")
+"""A number of a language model's tokens, such as `maxoutputtokens`."""
 NON_SECRET_PARENTS: Final = frozenset({"TokenValidityUnits"})
 
 _VARIABLE_PARTS: Final = re.compile(
     r"passw|passphrase|secret|token|credential|connection_?string|dsn\b|api_?key|key$|(?<!by)(?<!com)pass$"
 )
+"""Lowercase variable names such as `sentry_dsn` or `dbpass`, but not `bypass` or `compass`."""
 _LAST_WORDS: Final = frozenset({"pass", "pwd", "pw", "key", "keys", "auth", "pin"})
 _NON_SECRET_KEYS: Final = re.compile(
     r"(?:public|partition|sort|hash|range|primary|foreign|object|bucket|s3|kms|cmk|routing|cache|row|index"
     r"|group|dedup|deduplication|idempotency|translation|message|queue|topic|tag|config|registry)[_-]?keys?$"
 )
-# Suffixes of variables that describe a credential without containing it.
+"""Keys that are not credentials, such as `partition_key`."""
+# Suffixes of variables that describe a credential without containing it, as in `secret_arn`.
 _METADATA_SUFFIX: Final = re.compile(
     r"[_-](?:name|arn|id|path|file|dir|prefix|type|ttl|length|expiry|expiration|expires|expires_in|enabled"
     r"|version|region|count|policy|algorithm|endpoint|issuer|audience|uri|host|port|days|hours|minutes|seconds"
     r"|ms|source|stage|alias|header|field|column|parameter|param|rotation|required|max|min|size|limit)s?$"
 )
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
+"""One word of a name. `DBPass2` has `DB`, `Pass` and `2`."""
 _CAMEL_CASE_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
 _HEADERS: Final = re.compile(r"authorization|cookie|verify|secret|token|key|password|auth")
@@ -102,7 +106,9 @@ def is_secret_variable(name: str) -> bool:
 
 def is_named_like_secret(name: str) -> bool:
     """Return whether the name is a credential name or an uppercase secret variable such as `DB_PASS`."""
-    return is_credential_name(name) or (name.isupper() and "_" in name and is_secret_variable(name))
+    if is_credential_name(name):
+        return True
+    return name.isupper() and "_" in name and is_secret_variable(name)
 
 
 def is_secret_header(name: str) -> bool:

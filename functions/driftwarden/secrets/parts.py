@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.secrets.embedded import parse_embedded_json
@@ -26,7 +26,10 @@ def split_secret(secret: str, name: str) -> set[str]:
 
     `name` is the secret's name. Values whose name marks them as a user name or host are excluded.
     """
-    parts = set() if is_username_or_host(name, secret) else {secret}
+    parts = set()
+    if not is_username_or_host(name, secret):
+        parts.add(secret)
+
     document = parse_embedded_json(secret)
     if document is not None:
         for part in _iter_json_parts(document, name, _MAX_DEPTH):
@@ -40,17 +43,24 @@ def _iter_json_parts(value: Any, name: str, depth: int) -> Iterator[str]:
     if isinstance(value, Mapping | list):
         yield from _iter_serializations(value)
         if depth:
-            items = value.items() if isinstance(value, Mapping) else [(name, item) for item in value]
-            for key, item in items:
+            for key, item in _iter_named_items(value, name):
                 yield from _iter_json_parts(item, key, depth - 1)
     elif isinstance(value, str):
-        document = parse_embedded_json(value) if depth else None
-        if document is not None:
-            yield from _iter_json_parts(document, name, depth - 1)
+        if depth:
+            document = parse_embedded_json(value)
+            if document is not None:
+                yield from _iter_json_parts(document, name, depth - 1)
         if not is_username_or_host(name, value):
             yield value
     elif isinstance(value, int | float) and not isinstance(value, bool):
         yield str(value)
+
+
+def _iter_named_items(container: Mapping[str, Any] | list[Any], name: str) -> Iterable[tuple[str, Any]]:
+    """Return the values of a container with their names. List elements have the name of their list."""
+    if isinstance(container, Mapping):
+        return container.items()
+    return ((name, item) for item in container)
 
 
 def _iter_serializations(document: Any) -> Iterator[str]:
@@ -84,10 +94,12 @@ def _pair_elements(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any,
     """Pair elements by identity field if possible. Otherwise try all pairs, as lists may be reordered."""
     indexed = index_by_identity(tuple((item, None) for item in recorded))
     if indexed is not None:
-        field = indexed[0]
+        field, _ = indexed
         recorded_by_name = {item[field]: item for item in recorded}
         for item in other:
-            name = item.get(field) if isinstance(item, Mapping) else None
+            if not isinstance(item, Mapping):
+                continue
+            name = item.get(field)
             if isinstance(name, str) and name in recorded_by_name:
                 yield recorded_by_name[name], item
     elif len(recorded) > _MAX_CROSS_PRODUCT_LENGTH or len(other) > _MAX_CROSS_PRODUCT_LENGTH:
@@ -107,9 +119,11 @@ def _extract_from_text(recorded: str, other: str) -> Iterator[str]:
     literals = REFERENCE_PATTERN.split(recorded)
     if any(literals):
         for token_indexes, part in _extract_between(literals, other):
-            is_non_secret = len(token_indexes) == 1 and is_username_or_host(names[token_indexes[0]], part)
-            if part and part != MASK and not is_non_secret and not REFERENCE_PATTERN.search(part):
-                yield part
+            if not part or part == MASK or REFERENCE_PATTERN.search(part):
+                continue
+            if len(token_indexes) == 1 and is_username_or_host(names[token_indexes[0]], part):
+                continue
+            yield part
 
 
 def _extract_between(literals: list[str], text: str) -> list[tuple[list[int], str]]:
@@ -122,13 +136,15 @@ def _extract_between(literals: list[str], text: str) -> list[tuple[list[int], st
     start = len(first)
     if not text.startswith(first) or not text.endswith(last):
         return []
-    parts, gaps = [], [0]
+    parts = []
+    token_indexes = [0]
     for index, literal in enumerate(middle, 1):
         if literal:
             position = text.find(literal, start, end)
             if position < 0:
                 return []
-            parts.append((gaps, text[start:position]))
-            start, gaps = position + len(literal), []
-        gaps.append(index)
-    return [*parts, (gaps, text[start:end])]
+            parts.append((token_indexes, text[start:position]))
+            start = position + len(literal)
+            token_indexes = []
+        token_indexes.append(index)
+    return [*parts, (token_indexes, text[start:end])]

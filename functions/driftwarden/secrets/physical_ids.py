@@ -1,4 +1,4 @@
-"""Masks physical ids that were built from a secret.
+"""Mask physical ids that were built from a secret.
 
 The redactor cannot find a secret that is short, unreadable, rotated or lowercased by AWS, so the decision is
 based on how the resource's name is declared.
@@ -21,7 +21,9 @@ def mask_physical_id(record: ResourceState, records: Mapping[str, ResourceState]
         records: The stack's resources by logical id.
     """
     secret_ids = list_secret_ids(record, records)
-    return MASK if any(text in record.physical_id for text in secret_ids) else record.physical_id
+    if any(text in record.physical_id for text in secret_ids):
+        return MASK
+    return record.physical_id
 
 
 def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState]) -> list[str]:
@@ -43,10 +45,14 @@ def _has_secret_name(record: ResourceState) -> bool:
     paths = [*record.no_echo_leaves]
     for name, value in record.properties.items():
         # Some types keep their name in a wrapper, such as `TableInput.Name`.
-        fields = {(name, "Name"): value.get("Name")} if isinstance(value, Mapping) else {(name,): value}
-        paths += (
-            path for path, item in fields.items() if MASK in str(item) or REFERENCE_PATTERN.search(str(item))
-        )
+        if isinstance(value, Mapping):
+            path: Path = (name, "Name")
+            text = str(value.get("Name"))
+        else:
+            path = (name,)
+            text = str(value)
+        if MASK in text or REFERENCE_PATTERN.search(text):
+            paths.append(path)
     return any(is_name_path(record, path) for path in paths)
 
 
@@ -57,9 +63,7 @@ def is_name_path(record: ResourceState, path: Path) -> bool:
         return True
     is_composite = "|" in record.physical_id
     names = {"Name", f"{record.resource_type.rpartition('::')[2]}Name", *schema.identifier}
-    names.update(
-        name
-        for name, *_ in schema.create_only
-        if is_composite or name.endswith(("Name", "Identifier", "Path"))
-    )
+    for name, *_ in schema.create_only:
+        if is_composite or name.endswith(("Name", "Identifier", "Path")):
+            names.add(name)
     return path[0] in names or path[1:] == ("Name",)

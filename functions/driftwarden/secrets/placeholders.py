@@ -72,15 +72,17 @@ def find_request_placeholder(request: Any, responses: Iterable[Any]) -> Placehol
     found = list(iter_placeholders(request))
     if not found:
         return None
-    existing = {
-        (placeholder.name, placeholder.text)
-        for response in responses
-        for placeholder in iter_placeholders(response)
-        if placeholder.writable
-    }
-    return next(
-        (placeholder for placeholder in found if (placeholder.name, placeholder.text) not in existing), None
-    )
+
+    existing = set()
+    for response in responses:
+        for placeholder in iter_placeholders(response):
+            if placeholder.writable:
+                existing.add((placeholder.name, placeholder.text))
+
+    for placeholder in found:
+        if (placeholder.name, placeholder.text) not in existing:
+            return placeholder
+    return None
 
 
 def iter_placeholders(
@@ -88,14 +90,7 @@ def iter_placeholders(
 ) -> Iterator[Placeholder]:
     """Yield every placeholder nested in a value."""
     if isinstance(value, Mapping):
-        pair_name = _get_pair_name(value)
-        for key, item in value.items():
-            if isinstance(key, str) and (kind := _describe_placeholder(key, depth)):
-                yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
-            field_name = (
-                pair_name if pair_name and str(key).lower().endswith("value") else _normalize_name(key)
-            )
-            yield from iter_placeholders(item, (*path, key), field_name, depth)
+        yield from _find_in_map(value, path, depth)
     elif isinstance(value, list | tuple | set | frozenset):
         for index, item in enumerate(value):
             yield from iter_placeholders(item, (*path, index), name, depth)
@@ -108,12 +103,31 @@ def iter_placeholders(
         yield from _find_in_text(value, path, name, depth)
 
 
+def _find_in_map(value: Mapping[Any, Any], path: Path, depth: int) -> Iterator[Placeholder]:
+    pair_name = _get_pair_name(value)
+    for key, item in value.items():
+        if isinstance(key, str):
+            kind = _describe_placeholder(key, depth)
+            if kind:
+                yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
+
+        if pair_name and str(key).lower().endswith("value"):
+            field_name = pair_name
+        else:
+            field_name = _normalize_name(key)
+        yield from iter_placeholders(item, (*path, key), field_name, depth)
+
+
 def _find_in_text(text: str, path: Path, name: str, depth: int) -> Iterator[Placeholder]:
     document = _parse_document(text, depth)
-    found = () if document is ABSENT else tuple(iter_placeholders(document, path, name, depth - 1))
-    yield from found
+    if document is not ABSENT:
+        found = tuple(iter_placeholders(document, path, name, depth - 1))
+        if found:
+            yield from found
+            return
+
     # Check the raw text too, because parsing drops the values of duplicate JSON keys.
-    if not found and (kind := _describe_placeholder(text, depth)):
+    if kind := _describe_placeholder(text, depth):
         yield Placeholder(path=path, name=name, text="".join(text), kind=kind)
 
 
@@ -125,47 +139,52 @@ def _iter_new_placeholders(desired: Any, live: Any, path: Path, depth: int) -> I
         if _describe_placeholder(desired, 0) and not any(iter_placeholders(document)):
             yield from iter_placeholders(desired, path)
         desired = document
-    if isinstance(desired, Mapping | list | tuple):
-        existing = _parse_document(live, depth, default=live) if isinstance(live, str) else live
-        yield from (
-            _find_new_in_map(desired, existing, path, depth - 1)
-            if isinstance(desired, Mapping)
-            else _find_new_in_list(desired, existing, path, depth - 1)
-        )
-    else:
+    if not isinstance(desired, Mapping | list | tuple):
         yield from iter_placeholders(desired, path)
+        return
+
+    if isinstance(live, str):
+        live = _parse_document(live, depth, default=live)
+    if isinstance(desired, Mapping):
+        yield from _find_new_in_map(desired, live, path, depth - 1)
+    else:
+        yield from _find_new_in_list(desired, live, path, depth - 1)
 
 
 def _find_new_in_map(desired: Mapping[Any, Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
-    existing = live if isinstance(live, Mapping) else {}
+    if not isinstance(live, Mapping):
+        live = {}
     for key, item in desired.items():
-        if key not in existing and (kind := _describe_placeholder(str(key), depth)):
-            yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
-        yield from _iter_new_placeholders(item, existing.get(key, ABSENT), (*path, key), depth)
+        if key not in live:
+            kind = _describe_placeholder(str(key), depth)
+            if kind:
+                yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
+        yield from _iter_new_placeholders(item, live.get(key, ABSENT), (*path, key), depth)
 
 
 def _find_new_in_list(desired: Sequence[Any], live: Any, path: Path, depth: int) -> Iterator[Placeholder]:
-    existing = live if isinstance(live, list | tuple) else ()
+    if not isinstance(live, list | tuple):
+        live = ()
     for index, item in enumerate(desired):
-        if item not in existing:
-            yield from _iter_new_placeholders(
-                item, _find_live_element(item, index, desired, existing), (*path, index), depth
-            )
+        if item not in live:
+            live_item = _find_live_element(item, index, desired, live)
+            yield from _iter_new_placeholders(item, live_item, (*path, index), depth)
 
 
 def _find_live_element(item: Any, index: int, desired: Sequence[Any], existing: Sequence[Any]) -> Any:
     """Return the live element with the same name or, for unnamed elements, the same index."""
-    pair_name = _get_pair_name(item) if isinstance(item, Mapping) else ""
+    pair_name = ""
+    if isinstance(item, Mapping):
+        pair_name = _get_pair_name(item)
     if pair_name:
-        return next(
-            (
-                element
-                for element in existing
-                if isinstance(element, Mapping) and _get_pair_name(element) == pair_name
-            ),
-            ABSENT,
-        )
-    return existing[index] if len(existing) == len(desired) else ABSENT
+        for element in existing:
+            if isinstance(element, Mapping) and _get_pair_name(element) == pair_name:
+                return element
+        return ABSENT
+
+    if len(existing) != len(desired):
+        return ABSENT
+    return existing[index]
 
 
 def _describe_placeholder(text: str, depth: int) -> str:
@@ -177,22 +196,33 @@ def _describe_placeholder(text: str, depth: int) -> str:
             return description
     if depth <= 0:
         return ""
-    unquoted = unquote_plus(text) if "%" in text else text
-    if unquoted != text and (kind := _describe_placeholder(unquoted, depth - 1)):
-        return kind
-    decoded = _decode_text(text)
-    return decoded and next((item.kind for item in _find_in_text(decoded, (), "", depth - 1)), "")
+
+    if "%" in text:
+        unquoted = unquote_plus(text)
+        if unquoted != text:
+            kind = _describe_placeholder(unquoted, depth - 1)
+            if kind:
+                return kind
+
+    if decoded := _decode_text(text):
+        placeholders = _find_in_text(decoded, (), "", depth - 1)
+        return next((placeholder.kind for placeholder in placeholders), "")
+    return ""
 
 
 def _decode_text(text: str) -> str:
     try:
-        return decode_base64(text).decode() if _BASE64.fullmatch(_LINE_BREAKS.sub("", text)) else ""
+        if not _BASE64.fullmatch(_LINE_BREAKS.sub("", text)):
+            return ""
+        return decode_base64(text).decode()
     except ValueError:
         return ""
 
 
 def _parse_document(text: str, depth: int, *, default: Any = ABSENT) -> Any:
-    return default if depth <= 0 or isinstance(text, SecretText) else parse_json_document(text, default)
+    if depth <= 0 or isinstance(text, SecretText):
+        return default
+    return parse_json_document(text, default)
 
 
 def _get_pair_name(pair: Mapping[Any, Any]) -> str:
@@ -208,4 +238,6 @@ def _get_pair_name(pair: Mapping[Any, Any]) -> str:
 def _normalize_name(key: Any) -> str:
     """Lowercase a field name and strip punctuation. Tag key fields become "", like map keys."""
     normalized = _NON_ALPHANUMERIC.sub("", str(key)).lower()
-    return "" if normalized in _TAG_KEY_FIELDS else normalized
+    if normalized in _TAG_KEY_FIELDS:
+        return ""
+    return normalized

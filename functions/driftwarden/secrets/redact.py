@@ -21,6 +21,7 @@ from driftwarden.core.findings import RedactedResource, ResourceResult, StackRep
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Path, SecretText, Severity
 from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
+from driftwarden.secrets.aliases import map_path_keys
 from driftwarden.secrets.embedded import iter_base64_texts, needs_base64_decoding
 from driftwarden.secrets.encodings import generate_variants
 from driftwarden.secrets.entropy import MIN_NO_ECHO_LENGTH, MIN_SECRET_LENGTH, is_distinctive, is_maskable
@@ -42,7 +43,7 @@ class Redactor:
     are not searched for; `build_finding` masks those by path.
 
     Attributes:
-        sources: Names what was already searched for secrets, so that nested stacks do not repeat it.
+        sources: What was already searched for secrets, so that nested stacks do not search it again.
     """
 
     def __init__(self) -> None:
@@ -90,11 +91,10 @@ class Redactor:
             if hash(text) in self._searched:
                 return
             self._searched.add(hash(text))
-            decoded = [
-                *(item for _, item in iter_base64_texts(text)),
-                *(item for item, _ in iter_unescaped(text)),
-            ]
-            for hashes, form in product(self._hashes, (text, *decoded)):
+            forms = [text]
+            forms += (decoded for _, decoded in iter_base64_texts(text))
+            forms += (unescaped for unescaped, _ in iter_unescaped(text))
+            for hashes, form in product(self._hashes, forms):
                 for secret in hashes.find_new(form):
                     self.add_no_echo(secret)
 
@@ -129,14 +129,7 @@ class Redactor:
         reference_spans = [
             match.span() for match in REFERENCE_PATTERN.finditer(text) if match.group() in self._references
         ]
-        spans = [
-            (start, end)
-            for start, end in spans
-            if not any(
-                reference_start <= start and end <= reference_end
-                for reference_start, reference_end in reference_spans
-            )
-        ]
+        spans = [span for span in spans if not _is_inside_any(span, reference_spans)]
         return mask_text_credentials(replace_spans(text, merge_spans(spans), MASK))
 
     def sanitize_text(self, text: str) -> str:
@@ -152,36 +145,43 @@ class Redactor:
             return MASK
         if isinstance(value, str):
             text = self.redact_text(value)  # This also finds the hashed secrets.
-            return MASK if value in self._whole_values else text
+            if value in self._whole_values:
+                return MASK
+            return text
         if isinstance(value, Mapping):
             return self._redact_map(value)
         if isinstance(value, list | tuple):
             return [self.redact(item) for item in value]
         if isinstance(value, int | float):
-            self._add_hashed_secrets(str(value))
-            return MASK if str(value) in self._known_values and is_distinctive(str(value)) else value
+            digits = str(value)
+            self._add_hashed_secrets(digits)
+            if digits in self._known_values and is_distinctive(digits):
+                return MASK
         return value
 
     def redact_path(self, path: Path) -> RedactedPath:
         """Return the path with its keys redacted."""
-        return RedactedPath(tuple(self.redact_text(key) if isinstance(key, str) else key for key in path))
+        return RedactedPath(map_path_keys(path, self.redact_text))
 
     def redact_reason(self, item: _Reasoned) -> _Reasoned:
         """Redact the reason, which can include free text from a user. Unchanged objects stay shared."""
         reason = self.redact_text(item.reason)
-        return item if reason == item.reason else dataclasses.replace(item, reason=reason)
+        if reason == item.reason:
+            return item
+        return dataclasses.replace(item, reason=reason)
 
     def redact_resource(self, resource: ResourceResult) -> RedactedResource:
         """Return the result with its physical id, console link, reason and gaps redacted."""
         physical_id = self.redact_text(resource.physical_id)
-        has_secret = physical_id != resource.physical_id or self._find_secret_spans(
-            decode_console_url(resource.console_url)
-        )
+        console_url = resource.console_url
+        if physical_id != resource.physical_id or self._find_secret_spans(decode_console_url(console_url)):
+            console_url = ""
+
         redacted = dataclasses.replace(
             resource,
             physical_id=physical_id,
             construct_path=self.redact_text(resource.construct_path),
-            console_url="" if has_secret else resource.console_url,
+            console_url=console_url,
             reason=self.redact_text(resource.reason),
             gaps=tuple(
                 dataclasses.replace(gap, path=self.redact_path(gap.path), reason=self.redact_text(gap.reason))
@@ -225,11 +225,18 @@ class Redactor:
         return spans
 
     def _redact_map(self, value: Mapping[str, Any]) -> dict[str, Any]:
+        """Redact keys and values. Keys that become equal are numbered: `***`, `*** (2)`."""
         redacted: dict[str, Any] = {}
         for key, item in value.items():
             name = self.redact_text(key)
             count = 2
             while name in redacted:
-                name, count = f"{self.redact_text(key)} ({count})", count + 1
+                name = f"{self.redact_text(key)} ({count})"
+                count += 1
             redacted[name] = self.redact(item)
         return redacted
+
+
+def _is_inside_any(span: Span, outer_spans: list[Span]) -> bool:
+    start, end = span
+    return any(outer_start <= start and end <= outer_end for outer_start, outer_end in outer_spans)

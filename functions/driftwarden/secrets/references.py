@@ -17,11 +17,13 @@ MASK: Final = "***"
 """Replaces a secret in cdkd's state and in all output."""
 
 REFERENCE_PATTERN: Final = re.compile(r"\{\{resolve:[^}]+\}\}")
+"""A token such as `{{resolve:secretsmanager:db:SecretString:password}}`."""
 
 SECRETS_MANAGER: Final = "secretsmanager"
 PARAMETER_STORE: Final = "ssm"
 
 _FIELD: Final = re.compile(r":(?:SecretString|SecretBinary):|:SecretString$")
+"""The field that ends a secret's name. The name can be an ARN, so a colon alone does not end it."""
 _ARN_FIELDS: Final = 6
 _MAX_SELECTORS: Final = 3
 
@@ -61,8 +63,12 @@ def parse_reference(token: str) -> DynamicReference:
     secretsmanager token with extra fields gets an empty name, which makes it unresolvable.
     """
     service, _, rest = token[len("{{resolve:") : -len("}}")].partition(":")
-    if service != SECRETS_MANAGER or (match := _FIELD.search(rest)) is None:
+    match = None
+    if service == SECRETS_MANAGER:
+        match = _FIELD.search(rest)
+    if match is None:
         return DynamicReference(text=token, service=service, name=rest)
+
     selectors = rest[match.end() :].split(":")
     if len(selectors) > _MAX_SELECTORS:
         return DynamicReference(text=token, service=service, name="")
@@ -79,7 +85,11 @@ def parse_reference(token: str) -> DynamicReference:
 
 def list_references(record: ResourceState, tokens: Iterable[str]) -> list[DynamicReference]:
     """Parse tokens of a resource, with the provenance that its record gives them."""
-    return [replace(parse_reference(t), provenance=record.provenance.get(t, Provenance())) for t in tokens]
+    references = []
+    for token in tokens:
+        provenance = record.provenance.get(token, Provenance())
+        references.append(replace(parse_reference(token), provenance=provenance))
+    return references
 
 
 def get_name_hint(reference: DynamicReference) -> str:
@@ -88,7 +98,9 @@ def get_name_hint(reference: DynamicReference) -> str:
     Compound names are ambiguous: `app-user` could contain that user's password.
     """
     last = reference.name.rpartition("/")[2].partition(":")[0]
-    return last if last.isalpha() else ""
+    if last.isalpha():
+        return last
+    return ""
 
 
 def get_reference_region(reference: DynamicReference, state: StackState) -> str | RegionProblem:
@@ -99,9 +111,13 @@ def get_reference_region(reference: DynamicReference, state: StackState) -> str 
     """
     if reference.name.startswith("arn:"):
         fields = reference.name.split(":", _ARN_FIELDS - 1)
-        region = fields[3] if len(fields) == _ARN_FIELDS else ""
+        region = ""
+        if len(fields) == _ARN_FIELDS:
+            region = fields[3]
         if region:
-            return region if re.fullmatch(REGION_PATTERN, region) else RegionProblem.MALFORMED
+            if re.fullmatch(REGION_PATTERN, region):
+                return region
+            return RegionProblem.MALFORMED
     if reference.provenance.region:
         return reference.provenance.region
     if state.foreign_regions - {state.ref.region}:

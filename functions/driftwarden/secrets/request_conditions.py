@@ -21,7 +21,9 @@ _HEADER_FIELDS: Final = {
 _STANDARD_HEADER: Final = re.compile(
     r"(?:accept|cloudfront|content|x-forwarded)(?:-.+)?|host|origin|user-agent"
 )
+"""Headers that carry no secret, such as `accept-language` or `x-forwarded-for`."""
 _SITE: Final = re.compile(r"(?:[a-z*]+://)?[a-z0-9*.-]+\.[a-z]+(?::\d+)?[a-z/*-]{0,24}")
+"""A site's name or address, such as `https://*.example.com/*`. As a referer, it is no secret."""
 
 
 def is_shared_secret(condition: Mapping[str, Any], field: str) -> bool:

@@ -91,12 +91,21 @@ class LiveResolver:
     ) -> Mapping[str, Resolution]:
         """Fetch the resource's referenced values and return a resolution for each needed token."""
         needed = get_needed_tokens(record, live)
-        references = list_references(record, get_record_tokens(record) if self._for_writes else needed)
+        tokens = needed
+        if self._for_writes:
+            tokens = get_record_tokens(record)
+        references = list_references(record, tokens)
         if not references:
             return {}
         self._start_fetches(references, state)
-        found = {item.text: self._await_resolution(item, state, record.resolved_at) for item in references}
-        return {t: value for t, value in found.items() if t in needed or isinstance(value, ResolvedReference)}
+
+        resolutions = {}
+        for reference in references:
+            resolution = self._await_resolution(reference, state, record.resolved_at)
+            # A failure counts only if the comparison needs the value.
+            if reference.text in needed or isinstance(resolution, ResolvedReference):
+                resolutions[reference.text] = resolution
+        return resolutions
 
     def resolve_token(self, token: str, state: StackState, resolved_at: datetime | None = None) -> Resolution:
         """Resolve a reference that the stack need not record. For `resolved_at`, see `ResourceState`."""
@@ -117,9 +126,11 @@ class LiveResolver:
         found = {}
         for token, current in self.resolve_all(record, state).items():
             if isinstance(current, ResolvedReference) and current.text not in values:
-                versions = self._iter_earlier_versions(list_references(record, [token])[0], state)
-                if match := next((v for v in versions if any(v.text in value for value in values)), None):
-                    found[token] = match
+                (reference,) = list_references(record, [token])
+                for version in self._iter_earlier_versions(reference, state):
+                    if any(version.text in value for value in values):
+                        found[token] = version
+                        break
         return found
 
     def _iter_earlier_versions(
@@ -129,11 +140,13 @@ class LiveResolver:
         if not (isinstance(source, SecretSource) and source.batchable):
             return
         versions = [source.select_version(version) for version in reference.provenance.versions]
-        versions += self._list_versions(source) if source.service == SECRETS_MANAGER else ()
+        if source.service == SECRETS_MANAGER:
+            versions += self._list_versions(source)
         for fetched in map(self._fetch_version, versions):
             if isinstance(fetched, ResolvedReference) and fetched.secret:
                 self.redactor.add(fetched.text, get_name_hint(reference))
-                if isinstance(value := _select_value(reference, fetched), ResolvedReference):
+                value = _select_value(reference, fetched)
+                if isinstance(value, ResolvedReference):
                     yield value
 
     def register_stack_secrets(self, state: StackState, *, only_needed: bool = False) -> None:
@@ -155,13 +168,11 @@ class LiveResolver:
                 self._prefetched_stacks.add(state.ref)
                 references = [*references, *_iter_stack_references(state, only_needed=True)]
             sources = (_locate_source(reference, state) for reference in references)
-            new_sources = {
-                source for source in sources if isinstance(source, SecretSource)
-            } - self._fetches.keys()
-            for group in group_into_batches(new_sources):
-                self._fetches.update(
-                    dict.fromkeys(group, self._pool.submit(fetch_secrets, self._clients, group))
-                )
+            readable = {source for source in sources if isinstance(source, SecretSource)}
+            for group in group_into_batches(readable - self._fetches.keys()):
+                future = self._pool.submit(fetch_secrets, self._clients, group)
+                for source in group:
+                    self._fetches[source] = future
 
     def _await_resolution(
         self, reference: DynamicReference, state: StackState, resolved_at: datetime | None = None
@@ -201,11 +212,23 @@ def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
 
 
 def get_needed_tokens(record: ResourceState, live: Properties | None) -> tuple[str, ...]:
-    """Return the references that a comparison with `live` needs: {} before the read, None for all."""
+    """Return the references that a comparison needs. One that is used only at write-only paths is left out.
+
+    Args:
+        record: The resource's state.
+        live: The live properties, or {} before the read. With None, all references are returned.
+    """
     tokens = get_record_tokens(record)
-    paths = list_unneeded_paths(record, live) if tokens and live is not None else ()
-    unneeded = Counter(t for path in paths for t in iter_tokens(get_nested_value(record.properties, path)))
-    elsewhere = Counter(iter_tokens(record.properties)) - unneeded if unneeded else Counter()
+    if not tokens or live is None:
+        return tokens
+
+    unneeded: Counter[str] = Counter()
+    for path in list_unneeded_paths(record, live):
+        unneeded.update(iter_tokens(get_nested_value(record.properties, path)))
+    if not unneeded:
+        return tokens
+
+    elsewhere = Counter(iter_tokens(record.properties)) - unneeded
     return tuple(token for token in tokens if token in elsewhere or token not in unneeded)
 
 
@@ -221,9 +244,12 @@ def get_required_reads(state: StackState) -> tuple[SecretSource, ...]:
 
 
 def _iter_stack_references(state: StackState, *, only_needed: bool) -> Iterator[DynamicReference]:
-    live: Properties | None = {} if only_needed else None
     for record in state.records.values():
-        yield from list_references(record, get_needed_tokens(record, live))
+        if only_needed:
+            tokens = get_needed_tokens(record, {})
+        else:
+            tokens = get_record_tokens(record)
+        yield from list_references(record, tokens)
 
 
 def _locate_source(reference: DynamicReference, state: StackState) -> SecretSource | UnresolvedReference:
@@ -236,7 +262,10 @@ def _locate_source(reference: DynamicReference, state: StackState) -> SecretSour
     region = get_reference_region(reference, state)
     if isinstance(region, RegionProblem):
         return _build_refusal(reference, region.value)
-    stage = "" if reference.stage == "AWSCURRENT" and not reference.version else reference.stage
+
+    stage = reference.stage
+    if stage == "AWSCURRENT" and not reference.version:
+        stage = ""  # This is the default, and a source without a stage can be fetched in a batch.
     return SecretSource(reference.service, region, reference.name, stage, reference.version)
 
 
@@ -262,4 +291,6 @@ def _select_value(reference: DynamicReference, fetched: ResolvedReference) -> Re
 
 
 def _stringify(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    if isinstance(value, str):
+        return value
+    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))

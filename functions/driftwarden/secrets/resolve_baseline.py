@@ -84,23 +84,38 @@ def resolve_baseline(
     resolutions = {**resolver.resolve_all(record, state, live), **(overrides or {})}
     tokens = get_record_tokens(record)
     redactor.add_references(tokens)
-    unneeded = list_unneeded_paths(record, live) if record.unknown_values and live is not None else []
-    property_resolver = _PropertyResolver(record, resolutions, baseline)
-    property_resolver.add_unknown_values(v for v in record.unknown_values if not is_within(v.path, unneeded))
+    unneeded = []
+    if record.unknown_values and live is not None:
+        unneeded = list_unneeded_paths(record, live)
+
+    property_resolver = PropertyResolver(record, resolutions, baseline)
+    needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded))
+    property_resolver.add_unknown_values(needed_unknowns)
     node = property_resolver.resolve(baseline.values, ())
-    template, mask, display_values = node, node.mask, node.display_value
+    template = node
+    mask = node.mask
+    display_values = node.display_value
     if record.observed is not None:
         # Observed properties may contain a referenced secret in plaintext, possibly under an alias.
         substituted = substitute_documents(record, record.properties)
-        template = _PropertyResolver(record, resolutions, substituted).resolve(substituted.values, ())
+        template = PropertyResolver(record, resolutions, substituted).resolve(substituted.values, ())
         mask = merge_masks(template.mask, mask)
     mask = _extend_mask_to_aliases(record, mask)
     if record.observed is not None:
         display_values = apply_mask(display_values, mask, frozenset(property_resolver.reference_texts))
+
+    # A whole property map is UNKNOWN if one of its keys is.
+    values: Properties = {}
+    if isinstance(node.value, Mapping):
+        values = node.value
+    template_values: Properties = {}
     known = prune(template.value, _is_known)
+    if isinstance(known, Mapping):
+        template_values = unwrap_secrets(known)
+
     return ResolvedBaseline(
-        values=node.value if isinstance(node.value, Mapping) else {},
-        template_values=unwrap_secrets(known) if isinstance(known, Mapping) else {},
+        values=values,
+        template_values=template_values,
         cause=_select_cause(property_resolver.problems),
         reason="; ".join(truncate_list([item.reason for item in property_resolver.problems], _MAX_REASONS)),
         gaps=tuple(property_resolver.gaps.values()),
@@ -127,13 +142,15 @@ def _extend_mask_to_aliases(record: ResourceState, mask: SecretMask | None) -> S
             fields[alias] = merge_masks(fields.get(alias), field_mask) or field_mask
     for name in mask.fields:
         documents = get_substitution_targets(record.resource_type, name)
-        if not any(
-            isinstance(substitute_documents(record, record.properties).values.get(document), Mapping)
-            for document in documents
-        ):
+        if not any(_is_parsed_document(record, document) for document in documents):
             # The secret's position in the document is unknown, so mask the whole document.
             fields |= dict.fromkeys(documents, FULL_MASK)
     return replace(mask, fields=fields)
+
+
+def _is_parsed_document(record: ResourceState, name: str) -> bool:
+    substituted = substitute_documents(record, record.properties)
+    return isinstance(substituted.values.get(name), Mapping)
 
 
 def unwrap_secrets(value: Any) -> Any:
@@ -142,7 +159,9 @@ def unwrap_secrets(value: Any) -> Any:
         return "".join(value)
     if isinstance(value, Mapping):
         return {key: unwrap_secrets(item) for key, item in value.items() if item is not ABSENT}
-    return [unwrap_secrets(item) for item in value] if isinstance(value, list | tuple) else value
+    if not isinstance(value, list | tuple):
+        return value
+    return [unwrap_secrets(item) for item in value]
 
 
 def _is_known(value: Any) -> bool:
@@ -150,14 +169,26 @@ def _is_known(value: Any) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class _ResolvedNode:
+class ResolvedNode:
+    """A value to compare, the same value as it may be shown, and the mask of its secret parts."""
+
     value: Any
     display_value: Any
     mask: SecretMask | None = None
 
 
-class _PropertyResolver:
-    """Resolves the references in one property map and records which paths are secret."""
+class PropertyResolver:
+    """Resolves the references in one property map and records which paths are secret.
+
+    Attributes:
+        problems: Why values could not be resolved, in order and without duplicates.
+        gaps: The values that cannot be compared, by path.
+        unavailable: For each gap that a user can fix, whether all of its references are denied or deleted.
+        originals: The recorded form of each resolved secret string.
+        keys: The recorded form of each resolved secret map key.
+        unwritable: Why a document cannot be reverted, by property name.
+        reference_texts: The recorded strings at secret paths that may be shown.
+    """
 
     def __init__(
         self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
@@ -185,65 +216,75 @@ class _PropertyResolver:
         if not is_editable(self._type, path):
             return
         self.problems[problem] = None
-        if (fixable := problem.cause is NotComparedCause.REFUSED) or path not in self.gaps:
+        fixable = problem.cause is NotComparedCause.REFUSED
+        if fixable or path not in self.gaps:
             reason = problem.reason.removeprefix(f"{format_path(path)}: ")
             self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
         if fixable:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
 
-    def resolve(self, raw: Any, path: Path) -> _ResolvedNode:
+    def resolve(self, raw: Any, path: Path) -> ResolvedNode:
         if (
             casefold_path(path) in self._casefolded_no_echo_paths
             and to_schema_path(self._type, path) in self._no_echo_paths
         ):
-            return _ResolvedNode(UNKNOWN, MASK, FULL_MASK)
+            return ResolvedNode(UNKNOWN, MASK, FULL_MASK)
         if isinstance(raw, str):
             return self._resolve_text(raw, path)
         if isinstance(raw, Mapping):
             return self._resolve_map(raw, path)
         if isinstance(raw, list | tuple):
             return self._resolve_list(raw, path)
-        return _ResolvedNode(raw, raw)
+        return ResolvedNode(raw, raw)
 
-    def _resolve_text(self, raw: str, path: Path) -> _ResolvedNode:
+    def _resolve_text(self, raw: str, path: Path) -> ResolvedNode:
         if raw == MASK:
-            return _ResolvedNode(raw, raw, FULL_MASK)
+            return ResolvedNode(raw, raw, FULL_MASK)
         if self._check_missing_substitution(raw, path):
             return self._mark_unknown(raw, path)
-        token = REFERENCE_PATTERN.search(raw) is not None
+
+        has_token = REFERENCE_PATTERN.search(raw) is not None
         is_unknown = UNKNOWN_PREFIX in raw
-        if (token or is_unknown or MASK in raw) and (
-            document := self._parse_document(raw, path)
-        ) is not ABSENT:
-            return self.resolve(document, path)
+        if has_token or is_unknown or MASK in raw:
+            # In a parsed document, the other values can still be compared.
+            document = self._parse_document(raw, path)
+            if document is not ABSENT:
+                return self.resolve(document, path)
+
         if is_unknown:
             self._mark_unwritable(path)
-            return self._mark_unknown(raw, path) if token else _ResolvedNode(UNKNOWN, raw)
-        return self._resolve_tokens(raw, path) if token else _ResolvedNode(raw, raw)
+            if has_token:
+                return self._mark_unknown(raw, path)
+            return ResolvedNode(UNKNOWN, raw)
+        if has_token:
+            return self._resolve_tokens(raw, path)
+        return ResolvedNode(raw, raw)
 
-    def _resolve_tokens(self, raw: str, path: Path) -> _ResolvedNode:
+    def _resolve_tokens(self, raw: str, path: Path) -> ResolvedNode:
         text, secret = self._replace_tokens(raw, path)
         if text is None:
             return self._mark_unknown(raw, path)
         if not secret:
-            return _ResolvedNode(text, text)
+            return ResolvedNode(text, text)
         self.reference_texts.add(raw)
         self.originals[text] = raw
-        return _ResolvedNode(SecretText(text), raw, FULL_MASK)
+        return ResolvedNode(SecretText(text), raw, FULL_MASK)
 
-    def _mark_unknown(self, raw: str, path: Path) -> _ResolvedNode:
+    def _mark_unknown(self, raw: str, path: Path) -> ResolvedNode:
         self.reference_texts.add(raw)
         self._mark_unwritable(path)
-        return _ResolvedNode(UNKNOWN, raw, FULL_MASK)
+        return ResolvedNode(UNKNOWN, raw, FULL_MASK)
 
     def _mark_unwritable(self, path: Path) -> None:
-        name = str(path[0]) if path else ""
+        if not path:
+            return
+        name = str(path[0])
         if name in self._substituted.documents:
             self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
 
     def _check_missing_substitution(self, raw: str, path: Path) -> bool:
         """Return whether the text uses a substitution with no recorded value, and record the problem."""
-        pattern = self._substituted.missing_variables.get(str(path[0])) if path else None
+        pattern = self._substituted.missing_variables.get(str(path[0]))
         if pattern is None or not pattern.search(raw):
             return False
         reason = (
@@ -259,7 +300,7 @@ class _PropertyResolver:
             return parse_json_document(raw)
         return ABSENT
 
-    def _resolve_map(self, raw: Mapping[str, Any], path: Path) -> _ResolvedNode:
+    def _resolve_map(self, raw: Mapping[str, Any], path: Path) -> ResolvedNode:
         values: dict[str, Any] = {}
         display_values: dict[str, Any] = {}
         fields: dict[str, SecretMask] = {}
@@ -277,8 +318,10 @@ class _PropertyResolver:
         if not keys_resolved:
             self._mark_unwritable(path)
             # With its key unresolved, the live entry would be reported as added.
-            return _ResolvedNode(UNKNOWN, display_values, FULL_MASK)
-        return _ResolvedNode(values, display_values, SecretMask(fields=fields) if fields else None)
+            return ResolvedNode(UNKNOWN, display_values, FULL_MASK)
+        if fields:
+            return ResolvedNode(values, display_values, SecretMask(fields=fields))
+        return ResolvedNode(values, display_values)
 
     def _resolve_key(self, key: str, path: Path) -> str | None:
         """Return the resolved map key, or None if it cannot be resolved."""
@@ -289,12 +332,12 @@ class _PropertyResolver:
             self.keys[name] = key
         return name
 
-    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> _ResolvedNode:
+    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> ResolvedNode:
         nodes = [self.resolve(item, (*path, index)) for index, item in enumerate(raw)]
-        values, display_values = [node.value for node in nodes], [node.display_value for node in nodes]
-        return _ResolvedNode(
-            values, display_values, build_list_mask([(node.display_value, node.mask) for node in nodes])
-        )
+        values = [node.value for node in nodes]
+        display_values = [node.display_value for node in nodes]
+        mask = build_list_mask([(node.display_value, node.mask) for node in nodes])
+        return ResolvedNode(values, display_values, mask)
 
     def _replace_tokens(self, raw: str, path: Path) -> tuple[str | None, bool]:
         """Return the resolved text (None if any token has no value) and whether it contains a secret."""
@@ -306,7 +349,8 @@ class _PropertyResolver:
         if len(values) < len(resolutions):
             return None, True
         parts = iter(values)
-        return REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw), any(value.secret for value in values)
+        text = REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw)
+        return text, any(value.secret for value in values)
 
 
 def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
@@ -321,7 +365,9 @@ def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
 def _select_cause(problems: Mapping[UnresolvedReference, None]) -> NotComparedCause | None:
     """Prefer REFUSED over other causes, because the user can fix it."""
     causes = {problem.cause for problem in problems}
-    return NotComparedCause.REFUSED if NotComparedCause.REFUSED in causes else next(iter(causes), None)
+    if NotComparedCause.REFUSED in causes:
+        return NotComparedCause.REFUSED
+    return next(iter(causes), None)
 
 
 def _exists(leaf: Path, record: ResourceState) -> bool:

@@ -44,7 +44,8 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
         return "a key in the path contains a secret; put a reference into the template and deploy"
     if value is ABSENT:
         return ""
-    if find_new_placeholder({path[-1]: value} if path else value, {path[-1]: current} if path else current):
+
+    if _has_new_placeholder(path, value, current):
         return "the value in AWS looks like a mask or a reference; use --revert"
     masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
     if masked != value or redactor.redact(value) != value:
@@ -52,17 +53,23 @@ def check_state_write(record: ResourceState, path: Path, current: Any, value: An
     return ""
 
 
+def _has_new_placeholder(path: Path, value: Any, current: Any) -> bool:
+    if path:
+        value = {path[-1]: value}
+        current = {path[-1]: current}
+    return find_new_placeholder(value, current) is not None
+
+
 def find_secret_paths(record: ResourceState) -> frozenset[Path]:
     """Return the paths of masks and references in template and observed properties, with their aliases."""
     paths = {_normalize_path(leaf) for leaf in record.no_echo_leaves}
     for properties in (record.properties, record.observed or {}):
         paths.update(_normalize_path(path) for path in _iter_placeholder_paths(properties, ()))
-    aliases = [
-        other
-        for normalized in paths
-        if normalized
-        for other in _iter_alias_paths(record.resource_type, str(normalized[0]), normalized[1:])
-    ]
+
+    aliases: list[Path] = []
+    for path in paths:
+        if path:
+            aliases += _iter_alias_paths(record.resource_type, str(path[0]), path[1:])
     return frozenset((*paths, *aliases))
 
 

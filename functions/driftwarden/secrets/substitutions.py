@@ -1,4 +1,8 @@
-"""Apply recorded substitutions to documents that contain `${name}` variables."""
+"""Apply recorded substitutions to documents that contain `${name}` variables.
+
+For example, a state machine's `DefinitionSubstitutions` supply the variables of its `DefinitionString`. AWS
+returns only the substituted definition, so that is the expected value.
+"""
 
 from __future__ import annotations
 
@@ -42,12 +46,16 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
         document = properties.get(name, ABSENT)
         if substitutions is ABSENT or document is ABSENT:
             continue
-        known, missing = _split_substitutions(
-            substitutions, source, {casefold_path(leaf) for leaf in record.no_echo_leaves}
-        )
+
+        no_echo_paths = {casefold_path(leaf) for leaf in record.no_echo_leaves}
+        known, missing = _split_substitutions(substitutions, source, no_echo_paths)
         has_secrets = missing is not None or any(REFERENCE_PREFIX in str(text) for text in known.values())
-        document = apply_substitutions(_parse_if_json(document) if has_secrets else document, known)
-        values[name] = _parse_if_json(document) if has_secrets else document
+        if has_secrets:
+            # Some texts are valid JSON only after their variables are replaced, so parse twice.
+            substituted = apply_substitutions(_parse_if_json(document), known)
+            values[name] = _parse_if_json(substituted)
+        else:
+            values[name] = apply_substitutions(document, known)
         if missing is not None and properties is not record.observed:
             missing_variables[name] = missing
     if not values:
@@ -63,16 +71,22 @@ def _split_substitutions(
     """Return the known values by name, and a pattern for the variables without one."""
     if not isinstance(substitutions, Mapping) or casefold_path((source,)) in no_echo_paths:
         return {}, _ANY_VARIABLE
-    known = {
-        name: text
-        for name, text in substitutions.items()
-        if isinstance(text, str | int | float)
-        and text != MASK
-        and casefold_path((source, name)) not in no_echo_paths
-    }
-    missing = [re.escape(f"${{{name}}}") for name in substitutions if name not in known]
-    return known, re.compile("|".join(missing)) if missing else None
+
+    known = {}
+    missing = []
+    for name, text in substitutions.items():
+        has_value = isinstance(text, str | int | float) and text != MASK
+        if has_value and casefold_path((source, name)) not in no_echo_paths:
+            known[name] = text
+        else:
+            missing.append(re.escape(f"${{{name}}}"))
+
+    if not missing:
+        return known, None
+    return known, re.compile("|".join(missing))
 
 
 def _parse_if_json(document: Any) -> Any:
-    return parse_json_document(document, document) if isinstance(document, str) else document
+    if not isinstance(document, str):
+        return document
+    return parse_json_document(document, document)

@@ -12,21 +12,28 @@ from typing import Final
 from driftwarden.secrets.matcher import Span
 
 _URL: Final = re.compile(r"https?://(?P<host>[\w.\-]{1,253}+)(?::\d{1,5})?(?P<path>/[\w.~%=+@/\-]{16,2048}+)")
+"""A URL whose path is long enough to hold a token: `https://example.com/in/k3x9q2m7v5b8n1c4`."""
 _SEGMENT: Final = re.compile(r"(?<=/)[\w%=+\-]{16,}+(?![.~@]\w)")
+"""A path segment of at least 16 characters that is no file name: `k3x9q2m7v5b8n1c4`."""
 _RECEIVER: Final = re.compile(
     r"(?i)(?<![a-z])(?:(?:web)?hook|ingest|intake|inbound|incoming|callback|notify|notification|alert|sns|push"
     r"|ping|heartbeat|trigger|receiver?|collect(?:or)?|integration|input|token|key)s?(?![a-z])"
 )
+"""A word that shows that a URL receives events, as in `ingest.example.com` or `/webhooks/`."""
 _RECEIVER_PROPERTY: Final = re.compile(r"(?:Invocation)?Endpoint|(?i:.*hook.*)")
 # On these hosts, paths contain generated resource names and document ids.
 _ID_HOST: Final = re.compile(
     r"(?:^|\.)(?:amazonaws\.com(?:\.cn)?|aws\.amazon\.com|(?:docs|drive)\.google\.com)$"
 )
 _HEXADECIMAL: Final = re.compile(r"(?i)(?=.*[a-f])[0-9a-f\-]{20,}")
+"""A hash or a UUID: `0f3a9c1b77de0f3a9c1b`."""
 _BASE36: Final = re.compile(r"(?:[a-z]*+\d++){2,}[a-z]*+")
+"""Lowercase letters mixed with at least two numbers: `k3x9qm`."""
 _WORD: Final = re.compile(r"[A-Z]?[a-z]{3,}")
 _CONSONANTS: Final = re.compile(r"(?i)[^aeiouy]{4}|^[^aeiouy]+$|q[^u]")
+"""Letters that are unlikely in a word: `xkcd`, or a `q` that no `u` follows."""
 _SEPARATED_WORD: Final = re.compile(r"(?<![^_\-])(?:[a-z]+|[A-Z]+|\d+)(?![^_\-])")
+"""A word or number between separators. `release_2025-RC` has three."""
 _HASH_SUFFIX: Final = re.compile(r"-[0-9a-f]{12,64}$|[a-z][0-9A-F]{8}(?:-|$)")
 """Marks a generated name, such as `Runbook-0f3a9c1b77de` or `Orders1A2B3C4D`."""
 _MIN_UNLABELLED_LENGTH: Final = 24
@@ -52,7 +59,7 @@ def iter_url_tokens(text: str, *, is_receiver: bool = False) -> Iterator[Span]:
 
 
 def _is_unlabelled_token(value: str) -> bool:
-    is_mixed_case = value.lower() != value != value.upper()
+    is_mixed_case = value not in (value.lower(), value.upper())
     return (
         len(value) >= _MIN_UNLABELLED_LENGTH
         and is_mixed_case
@@ -64,4 +71,8 @@ def _is_unlabelled_token(value: str) -> bool:
 def _is_random(value: str) -> bool:
     """Return whether less than half of a path segment consists of words or numbers."""
     words = [word for word in _WORD.findall(value) if not _CONSONANTS.search(word)]
-    return all(2 * sum(map(len, parts)) < len(value) for parts in (words, _SEPARATED_WORD.findall(value)))
+    word_length = sum(map(len, words))
+    if 2 * word_length >= len(value):
+        return False
+    separated_length = sum(map(len, _SEPARATED_WORD.findall(value)))
+    return 2 * separated_length < len(value)
