@@ -1,0 +1,235 @@
+"""Replace the dynamic references in a resource's properties with values that were already fetched.
+
+For example, `{{resolve:secretsmanager:db}}` becomes a `SecretText` to compare. The reference is kept for
+display, and the path gets a mask. A value that cannot be resolved becomes UNKNOWN.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from driftwarden.compare.coverage import is_editable
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.findings import Gap
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import (
+    ABSENT,
+    UNKNOWN,
+    NotComparedCause,
+    Path,
+    ResourceState,
+    SecretText,
+    UnknownValue,
+)
+from driftwarden.core.unknown_values import UNKNOWN_PREFIX
+from driftwarden.secrets.aliases import (
+    casefold_path,
+    get_aliases,
+    get_property_context,
+    to_schema_path,
+)
+from driftwarden.secrets.embedded import parse_json_document
+from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.mask import (
+    FULL_MASK,
+    SecretMask,
+    build_list_mask,
+)
+from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
+from driftwarden.secrets.substitutions import SubstitutedProperties
+
+
+@dataclass(frozen=True, slots=True)
+class ResolvedNode:
+    """A value to compare, the same value as it may be shown, and the mask of its secret parts."""
+
+    value: Any
+    display_value: Any
+    mask: SecretMask | None = None
+
+
+class PropertyResolver:
+    """Resolves the references in one property map and records which paths are secret.
+
+    Attributes:
+        problems: Why values could not be resolved, in order and without duplicates.
+        gaps: The values that cannot be compared, by path.
+        unavailable: For each gap that a user can fix, whether all of its references are denied or deleted.
+        originals: The recorded form of each resolved secret string.
+        keys: The recorded form of each resolved secret map key.
+        unwritable: Why a document cannot be reverted, by property name.
+        reference_texts: The recorded strings at secret paths that may be shown.
+    """
+
+    def __init__(
+        self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
+    ) -> None:
+        self.problems: dict[UnresolvedReference, None] = {}
+        self.gaps: dict[Path, Gap] = {}
+        self.unavailable: dict[Path, bool] = {}
+        self.originals: dict[str, str] = {}
+        self.keys: dict[str, str] = {}
+        self.unwritable: dict[str, str] = {}
+        self.reference_texts: set[str] = set()
+        self._type = record.resource_type
+        self._no_echo_paths = frozenset(_iter_no_echo_paths(record))
+        self._casefolded_no_echo_paths = frozenset(map(casefold_path, self._no_echo_paths))
+        self._resolutions = resolutions
+        self._substituted = substituted
+
+    def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
+        """Record the template's unknown values."""
+        for value in values:
+            reason = f"{format_path(value.path)}: {value.reason}"
+            self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
+
+    def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
+        if not is_editable(self._type, path):
+            return
+        self.problems[problem] = None
+        fixable = problem.cause is NotComparedCause.REFUSED
+        if fixable or path not in self.gaps:
+            reason = problem.reason.removeprefix(f"{format_path(path)}: ")
+            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
+        if fixable:
+            self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
+
+    def resolve(self, raw: Any, path: Path) -> ResolvedNode:
+        if (
+            casefold_path(path) in self._casefolded_no_echo_paths
+            and to_schema_path(self._type, path) in self._no_echo_paths
+        ):
+            return ResolvedNode(UNKNOWN, MASK, FULL_MASK)
+        if isinstance(raw, str):
+            return self._resolve_text(raw, path)
+        if isinstance(raw, Mapping):
+            return self._resolve_map(raw, path)
+        if isinstance(raw, list | tuple):
+            return self._resolve_list(raw, path)
+        return ResolvedNode(raw, raw)
+
+    def _resolve_text(self, raw: str, path: Path) -> ResolvedNode:
+        if raw == MASK:
+            return ResolvedNode(raw, raw, FULL_MASK)
+        if self._check_missing_substitution(raw, path):
+            return self._mark_unknown(raw, path)
+
+        has_token = REFERENCE_PATTERN.search(raw) is not None
+        is_unknown = UNKNOWN_PREFIX in raw
+        if has_token or is_unknown or MASK in raw:
+            # In a parsed document, the other values can still be compared.
+            document = self._parse_document(raw, path)
+            if document is not ABSENT:
+                return self.resolve(document, path)
+
+        if is_unknown:
+            self._mark_unwritable(path)
+            if has_token:
+                return self._mark_unknown(raw, path)
+            return ResolvedNode(UNKNOWN, raw)
+        if has_token:
+            return self._resolve_tokens(raw, path)
+        return ResolvedNode(raw, raw)
+
+    def _resolve_tokens(self, raw: str, path: Path) -> ResolvedNode:
+        text, secret = self._replace_tokens(raw, path)
+        if text is None:
+            return self._mark_unknown(raw, path)
+        if not secret:
+            return ResolvedNode(text, text)
+        self.reference_texts.add(raw)
+        self.originals[text] = raw
+        return ResolvedNode(SecretText(text), raw, FULL_MASK)
+
+    def _mark_unknown(self, raw: str, path: Path) -> ResolvedNode:
+        self.reference_texts.add(raw)
+        self._mark_unwritable(path)
+        return ResolvedNode(UNKNOWN, raw, FULL_MASK)
+
+    def _mark_unwritable(self, path: Path) -> None:
+        if not path:
+            return
+        name = str(path[0])
+        if name in self._substituted.documents:
+            self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
+
+    def _check_missing_substitution(self, raw: str, path: Path) -> bool:
+        """Return whether the text uses a substitution with no recorded value, and record the problem."""
+        pattern = self._substituted.missing_variables.get(str(path[0]))
+        if pattern is None or not pattern.search(raw):
+            return False
+        reason = (
+            f"{path[0]} needs a substitution that is missing or masked in the state, so the "
+            "document is only partly compared"
+        )
+        self._add_problem(UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason), path)
+        return True
+
+    def _parse_document(self, raw: str, path: Path) -> Any:
+        """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
+        if path[0] in self._substituted.documents or get_property_context(self._type, path).is_document:
+            return parse_json_document(raw)
+        return ABSENT
+
+    def _resolve_map(self, raw: Mapping[str, Any], path: Path) -> ResolvedNode:
+        values: dict[str, Any] = {}
+        display_values: dict[str, Any] = {}
+        fields: dict[str, SecretMask] = {}
+        keys_resolved = True
+        for key, item in raw.items():
+            node = self.resolve(item, (*path, key))
+            name = self._resolve_key(key, path)
+            if name is None:
+                keys_resolved = False
+            name = name or key
+            values[name] = node.value
+            display_values[name] = node.display_value
+            if node.mask:
+                fields[name] = node.mask
+        if not keys_resolved:
+            self._mark_unwritable(path)
+            # With its key unresolved, the live entry would be reported as added.
+            return ResolvedNode(UNKNOWN, display_values, FULL_MASK)
+        if fields:
+            return ResolvedNode(values, display_values, SecretMask(fields=fields))
+        return ResolvedNode(values, display_values)
+
+    def _resolve_key(self, key: str, path: Path) -> str | None:
+        """Return the resolved map key, or None if it cannot be resolved."""
+        if UNKNOWN_PREFIX in key or self._check_missing_substitution(key, (*path, key)):
+            return None
+        name, secret = self._replace_tokens(key, path)
+        if name is not None and secret:
+            self.keys[name] = key
+        return name
+
+    def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> ResolvedNode:
+        nodes = [self.resolve(item, (*path, index)) for index, item in enumerate(raw)]
+        values = [node.value for node in nodes]
+        display_values = [node.display_value for node in nodes]
+        mask = build_list_mask([(node.display_value, node.mask) for node in nodes])
+        return ResolvedNode(values, display_values, mask)
+
+    def _replace_tokens(self, raw: str, path: Path) -> tuple[str | None, bool]:
+        """Return the resolved text (None if any token has no value) and whether it contains a secret."""
+        resolutions = [self._resolutions.get(token) for token in REFERENCE_PATTERN.findall(raw)]
+        for resolution in resolutions:
+            if isinstance(resolution, UnresolvedReference):
+                self._add_problem(resolution, path)
+        values = [resolution for resolution in resolutions if isinstance(resolution, ResolvedReference)]
+        if len(values) < len(resolutions):
+            return None, True
+        parts = iter(values)
+        text = REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw)
+        return text, any(value.secret for value in values)
+
+
+def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:
+    """Yield the NoEcho paths under their schema names and all aliases."""
+    for leaf in record.no_echo_leaves:
+        path = to_schema_path(record.resource_type, leaf)
+        yield path
+        for alias in get_aliases(record.resource_type, str(path[0])):
+            yield (alias, *path[1:])
