@@ -62,7 +62,7 @@ def is_allow(statement: Statement) -> bool:
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
     """Return the candidates, each reduced to the actions and resources that `others` do not cover."""
     others = list(others)
-    uncovered = []
+    uncovered: list[Statement] = []
     for statement in candidates:
         similar = [other for other in others if _covers_requests(other, statement)]
         parts = [statement]

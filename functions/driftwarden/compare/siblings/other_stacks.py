@@ -259,10 +259,9 @@ class SharedProperty:
         return get_value(value, self.prop.pattern)
 
     def _set(self, properties: Properties, value: Any) -> Properties:
-        is_unchanged = self._get(properties) == value
-        if is_unchanged:
-            return properties
-        return replace_value(properties, self.prop.pattern, value)
+        if self._get(properties) != value:
+            properties = replace_value(properties, self.prop.pattern, value)
+        return properties
 
 
 def _has_uncertain(declarations: Iterable[Any]) -> bool:
