@@ -120,7 +120,7 @@ def test_the_command_line_says_the_same_and_exits_with_1(scenario: Scenario) -> 
 
 def test_one_resource_can_be_read_alone_without_showing_a_secret(scenario: Scenario) -> None:
     result = subprocess.run(
-        ["driftwarden", "read", "Shop", "Worker"],
+        ["driftwarden", "explain", "Shop", "Worker", "--json"],
         env=scenario.emulator.environment,
         capture_output=True,
         text=True,

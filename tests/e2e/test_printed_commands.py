@@ -44,7 +44,9 @@ def record(gate: GateDriver, stack: str, type_name: str, physical_id: str, **pro
     """Write the state of a stack with one resource, and capture its live properties as cdkd does."""
     row = {"resourceType": type_name, "physicalId": physical_id, "properties": properties}
     put_state(gate, stack, row)
-    put_state(gate, stack, row | {"observedProperties": gate.run_cli("read", stack, "Main").reports})
+    put_state(
+        gate, stack, row | {"observedProperties": gate.run_cli("explain", stack, "Main", "--json").reports}
+    )
 
 
 def receive_alert(gate: GateDriver, stack: str, kind: str) -> str:
@@ -153,7 +155,7 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     pending, email = request(gate, explanation, label)
     start(gate, "Decide", email, "approve")
     assert tag in finish(gate, pending, "reverted")
-    live = gate.run_cli("read", "Ledger", "Main").reports
+    live = gate.run_cli("explain", "Ledger", "Main", "--json").reports
     assert (live["VisibilityTimeout"], len(live["Tags"])) == (30, 1)
 
     pending = gate.open("Ledger", findings=[tag])

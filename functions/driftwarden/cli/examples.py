@@ -58,7 +58,6 @@ EXAMPLES: Final[Mapping[str, Mapping[str, str]]] = {
         "predeploy cdk.out": "Check all stacks of a CDK app",
         "predeploy cdk.out 'Prod/*' --format markdown -o predeploy.md": "Write a comment for a pull request",
     },
-    "read": {"read Shop Orders": "Print a resource's live values"},
     "revert": {
         "revert request FINDING_ID --reason 'close the port'": "Request a revert",
         "revert approve PLAN_ID --reason 'checked with the team'": "As a second person, approve it",

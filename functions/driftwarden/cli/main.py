@@ -139,7 +139,6 @@ for command in (
 )
 @deployment_option
 @ignore_file_option
-@click.option("--why", metavar="RESOURCE", hidden=True)
 @click.option(
     "--only",
     multiple=True,
@@ -163,10 +162,6 @@ def drift(**options: Any) -> int:
     from driftwarden.cli.commands.drift.run import run_drift
 
     _check_drift_options(options)
-    if options["why"]:  # The earlier form of `explain --verbose`.
-        arguments = {"target": options["stacks"][0], "resource": options["why"], "verbose": True}
-        shared = {param.name: options[param.name] for param in explain.params if param.name in options}
-        return int(click.get_current_context().invoke(explain, **shared | arguments))
     is_read_only = not (options["accept"] or options["revert"])
     return run_drift(create_session(options, trusts_absence=is_read_only))
 
@@ -179,8 +174,6 @@ def _check_drift_options(options: dict[str, Any]) -> None:
         raise UsageError("--remove-undeclared requires --revert.")
     if (options["reason"] or options["expires"]) and not options["accept"]:
         raise UsageError("--reason and --expires require --accept.")
-    if options["why"] and (len(options["stacks"]) != 1 or writes or options["as_json"]):
-        raise UsageError("--why requires exactly one stack, and cannot have --accept, --revert or --json.")
     if writes and (options["fail_on"] or options["output_format"] or options["output_file"]):
         raise UsageError("--fail-on, --format and --output cannot be combined with --accept or --revert.")
 
@@ -208,18 +201,6 @@ def explain(**options: Any) -> int:
     from driftwarden.cli.commands.explain.run import run_explain
 
     return run_explain(create_session(options))
-
-
-program.add_command(
-    click.Command(
-        "read",
-        params=explain.params,
-        callback=explain.callback,
-        context_settings={"default_map": {"as_json": True}},
-        help="The same as `explain --json`.",
-        hidden=True,
-    )
-)
 
 
 @program.command()

@@ -36,7 +36,8 @@ class Parent:
     def deploy(self, run: CliRunner) -> None:
         put_state("Shop", {"Parent": self.row})
         put_state(
-            "Shop", {"Parent": self.row | {"observedProperties": run("read", "Shop", "Parent").reports}}
+            "Shop",
+            {"Parent": self.row | {"observedProperties": run("explain", "Shop", "Parent", "--json").reports}},
         )
 
 
@@ -146,7 +147,7 @@ def test_element_of_another_stack_is_quiet_and_survives_a_revert(
     put_state("Billing", {"Attachment": parent.attach(5432)})
     expected = parent.read()
     assert run("drift", "Shop", "--undeclared", "drift").status == 0
-    assert "Declared by stack Billing" in run("drift", "Shop", "--why", "Parent").out
+    assert "Declared by stack Billing" in run("explain", "Shop", "Parent", "--verbose").out
     assert "declared by stack Billing" in run("drift", "Shop").out
 
     parent.attach(2222)

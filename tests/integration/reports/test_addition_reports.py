@@ -11,7 +11,7 @@ import pytest
 from driftwarden.reports.formats import FORMATS
 from tests.support.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, shop
 from tests.support.handlers.scanner import ScannerHarness
-from tests.support.handlers.shop_stack import drift
+from tests.support.handlers.shop_stack import drift, run
 
 __all__ = ["shop"]
 
@@ -45,7 +45,7 @@ def test_addition_is_in_every_output_without_the_secret_of_another_resource(
     (alert,) = harness.alerts()
     outputs = {name: drift("--format", name).output for name in ("text", "json", *FORMATS)}
     outputs["alert"] = alert["Message"]
-    outputs["why"] = drift("--why", "Orders").output
+    outputs["why"] = run("explain", "Shop", "Orders", "--verbose").output
     outputs["plan"] = drift("--revert", "--remove-undeclared", "--dry-run").output
     outputs["accept"] = drift("--accept", "--only", "Orders", "-y").output
     assert [name for name, text in outputs.items() if "QueuePolicy" not in text] == []

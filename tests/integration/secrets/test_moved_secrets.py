@@ -94,9 +94,8 @@ def test_replaced_secret_is_masked_in_every_output(
     commands = [
         *(("drift", STACK, "--format", name) for name in ("text", "json", *FORMATS)),
         ("drift", STACK, "--revert", "--remove-undeclared", "--dry-run"),
-        ("drift", STACK, "--why", "Worker"),
         ("explain", STACK, "Worker", "--verbose"),
-        ("read", STACK, "Worker"),
+        ("explain", STACK, "Worker", "--json"),
         ("predeploy", str(template), STACK, "--format", "markdown"),
     ]
     outputs = {" ".join(command): shop.harness.run_cli(*command, *SOURCE) for command in commands}

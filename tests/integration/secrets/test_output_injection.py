@@ -157,7 +157,7 @@ def test_all_entry_points_escape_control_characters(harness: LeakHarness, names:
         for options in ("--verbose", "--json", "--accept --dry-run", "--revert --yes --verbose")
     }
     for name in (f"Name{text}", f"Denied{text}", f"Nobody{text}"):
-        outputs[name] = harness.run_cli("read", STACK, name)
+        outputs[name] = harness.run_cli("explain", STACK, name, "--json")
     outputs["other stack"] = harness.run_cli("drift", f"Other{text}")
     outputs["bad option"] = harness.run_cli("drift", f"--{text}")
     assert_sanitized(outputs, text)

@@ -120,7 +120,9 @@ class TestCli:
 
     def test_reading_every_resource(self, planted: LeakHarness, assert_no_leaks: Check) -> None:
         _drop_cross_resource_canaries(planted)
-        outputs = {name: planted.run_cli("read", STACK, name) for name in (*planted.resources, "Nobody")}
+        outputs = {
+            name: planted.run_cli("explain", STACK, name, "--json") for name in (*planted.resources, "Nobody")
+        }
         assert all(outputs.values())
         assert_no_leaks(outputs)
 
@@ -251,7 +253,7 @@ class TestFailures:
             option: broken.run_cli("drift", STACK, *arguments, *([option, "--yes"] if option else []))
             for option in ("", "--accept", "--revert")
         }
-        outputs["read"] = broken.run_cli("read", STACK, "Function")
+        outputs["read"] = broken.run_cli("explain", STACK, "Function", "--json")
         assert_no_leaks(outputs)
 
     def test_in_the_scanner(self, broken: LeakHarness, assert_no_leaks: Check) -> None:

@@ -145,7 +145,7 @@ CHANNELS = {
     ),
     "cli-library-log": OutputChannel(invoke_drift("--json"), (PRINT_SITE,), (), log_secret_from_library),
     "cli-read": OutputChannel(
-        Invocation(lambda harness: {"read": harness.run_cli("read", STACK, "Spelled0")}),
+        Invocation(lambda harness: {"read": harness.run_cli("explain", STACK, "Spelled0", "--json")}),
         ("cli/output/console.py:ConsoleOutput.print_json",),
         ("secrets/findings.py:_redact_value",),
     ),

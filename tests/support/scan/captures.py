@@ -136,7 +136,7 @@ class WatchedResource(ScannerMemory):
         self.acceptances = (acceptance,)
 
     def explain(self, live: Properties | None = None) -> dict[str, str]:
-        """Scan, and return what `--why` says about each path."""
+        """Scan, and return what `explain --verbose` says about each path."""
         self.scan(live, why=True)
         return self.decisions
 

@@ -252,7 +252,7 @@ def test_changed_secret_is_masked_drift(run: CliRunner) -> None:
 
 def test_read_masks_secrets(run: CliRunner) -> None:
     _create_parameter_with_secret(f"postgres://app:{SECRET}@db/app")
-    result = run("read", "Shop", "Url")
+    result = run("explain", "Shop", "Url", "--json")
     assert result.status == 0
     assert json.loads(result.out)["Type"] == "String"
     assert SECRET not in result.out + result.err
@@ -260,7 +260,7 @@ def test_read_masks_secrets(run: CliRunner) -> None:
 
 def test_read_suggests_known_resources(run: CliRunner) -> None:
     put_state("Shop", {"Queue": build_queue_state(create_queue("orders"))})
-    result = run("read", "Shop", "Nope")
+    result = run("explain", "Shop", "Nope", "--json")
     assert result.status == 1
     assert "Queue" in result.err
 
@@ -387,14 +387,14 @@ def test_invalid_endpoint_is_not_internal_error(run: CliRunner, monkeypatch: pyt
 @pytest.mark.parametrize("kind", ["Custom::Thing", "AWS::CDK::Metadata"])
 def test_read_rejects_skipped_types(run: CliRunner, kind: str) -> None:
     put_state("Shop", {"X": {"physicalId": "x", "resourceType": kind, "properties": {}}})
-    result = run("read", "Shop", "X")
+    result = run("explain", "Shop", "X", "--json")
     assert result.status == 1
     assert "never read or compared" in result.err
 
 
 def test_read_reports_malformed_entry(run: CliRunner) -> None:
     put_state("Shop", {"X": 5})
-    result = run("read", "Shop", "X")
+    result = run("explain", "Shop", "X", "--json")
     assert result.status == 1
     assert "the row is not an object" in result.err
 

@@ -44,6 +44,6 @@ def test_fleet_patterns_and_owners_apply_to_descendants() -> None:
 
 
 def test_why_finds_the_resource_in_a_nested_stack(run: CliRunner, family: None) -> None:
-    assert "VisibilityTimeout: drift" in run("drift", "Shop", "--why", "Queue").out
+    assert "VisibilityTimeout: drift" in run("explain", "Shop", "Queue", "--verbose").out
     put_state(FAMILY[1], {"Queue": build_queue_state(create_queue("returns"))})
-    assert ", ".join(FAMILY[1:]) in run("drift", "Shop", "--why", "Queue").output
+    assert ", ".join(FAMILY[1:]) in run("explain", "Shop", "Queue", "--verbose").output

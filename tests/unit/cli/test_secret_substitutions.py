@@ -62,7 +62,7 @@ def test_unchanged_definition_is_partially_compared(
     assert "partially compared" in actual.out.lower()
     for arguments in (("--revert", "--yes"), ("--accept", "--yes"), ("--json",)):
         assert hides_secret(run("drift", "Shop", *arguments))
-    assert hides_secret(run("read", "Shop", "Machine"))
+    assert hides_secret(run("explain", "Shop", "Machine", "--json"))
     assert read_live_definition(arn) == build_definition(f"for {LIVE}")
     assert read_state() == before
 

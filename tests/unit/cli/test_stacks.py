@@ -28,10 +28,10 @@ def test_reports_follow_argument_order(run: CliRunner) -> None:
 
 
 def test_read_rejects_ambiguous_pattern(run: CliRunner) -> None:
-    result = run("read", "Shop-*", "Queue")
+    result = run("explain", "Shop-*", "Queue", "--json")
     assert result.status == 1
     assert "Shop-* matches 2 stacks. Specify one of them." in result.err
-    assert run("read", "Bill*", "Queue").status == 0
+    assert run("explain", "Bill*", "Queue", "--json").status == 0
 
 
 def test_unknown_resource_suggestions_are_limited(run: CliRunner) -> None:
@@ -39,6 +39,9 @@ def test_unknown_resource_suggestions_are_limited(run: CliRunner) -> None:
         "Invoices": build_queue_state("q")
     }
     put_state("Large", resources)
-    assert "Large has no resource invoice. Did you mean: Invoices?" in run("read", "Large", "invoice").err
-    assert "It has: Invoices, Resource000" in run("read", "Large", "zzz").err
-    assert "and 36 more." in run("read", "Large", "zzz").err
+    assert (
+        "Large has no resource invoice. Did you mean: Invoices?"
+        in run("explain", "Large", "invoice", "--json").err
+    )
+    assert "It has: Invoices, Resource000" in run("explain", "Large", "zzz", "--json").err
+    assert "and 36 more." in run("explain", "Large", "zzz", "--json").err

@@ -112,10 +112,9 @@ class TestExplain:
         ):
             assert expected in result.out
 
-    def test_json_and_read_print_the_live_properties(self, run: CliRunner) -> None:
+    def test_json_prints_the_live_properties(self, run: CliRunner) -> None:
         result = run("explain", "Shop", "Queue", "--json")
         assert result.reports["VisibilityTimeout"] == 77
-        assert run("read", "Shop", "Queue").out == result.out
 
     def test_verbose_lists_the_decisions(self, run: CliRunner) -> None:
         assert "VisibilityTimeout: drift" in run("explain", "Shop", "Queue", "--verbose").out

@@ -1,4 +1,4 @@
-"""`explain --verbose`, and its earlier form `drift --why`, print the rule for each path."""
+"""`explain --verbose` prints the rule for each path."""
 
 from __future__ import annotations
 
@@ -15,23 +15,22 @@ SECRET = "tr0ub4dor-and-3-Xq7"
 def test_explains_each_path(run: CliRunner) -> None:
     url = create_queue("orders", VisibilityTimeout="77", DelaySeconds="5")
     put_state("Shop", {"Queue": build_queue_state(url, VisibilityTimeout=60, DelaySeconds="5")})
-    result = run("drift", "Shop", "--why", "Queue")
+    result = run("explain", "Shop", "Queue", "--verbose")
     assert result.status == 0
     lines = [line.strip() for line in result.out.partition("DECISIONS")[2].splitlines()]
     assert any(line.startswith("VisibilityTimeout: drift. No rule") for line in lines)
     assert "DelaySeconds: explained. A number, boolean or timestamp equals its string form." in result.out
     assert "[resources/services/sqs.py]" in result.out
-    assert result.out == run("explain", "Shop", "Queue", "--verbose").out
 
 
 def test_unknown_resource_is_error(run: CliRunner) -> None:
     put_state("Shop", {"Queue": build_queue_state(create_queue("orders"))})
-    result = run("drift", "Shop", "--why", "Quue")
+    result = run("explain", "Shop", "Quue", "--verbose")
     assert result.status == 1
     assert "has no resource Quue" in result.err
 
 
-@pytest.mark.parametrize("command", [("drift", "Shop", "--why", "Queue"), ("explain", "Shop", "Queue")])
+@pytest.mark.parametrize("command", [("explain", "Shop", "Queue", "--verbose"), ("explain", "Shop", "Queue")])
 def test_unchecked_paths_are_named_without_secrets(run: CliRunner, command: tuple[str, ...]) -> None:
     boto3.client("secretsmanager").create_secret(Name="key", SecretString=SECRET)
     create_queue("failed")

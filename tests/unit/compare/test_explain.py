@@ -183,9 +183,3 @@ def test_explanations_are_opt_in() -> None:
     assert "why" not in response
     result = CliRunner().invoke(program, ["compare", "--jsonl", "--why"], input=line)
     assert result.exit_code == 0
-
-
-def test_why_requires_one_stack_and_no_remediation() -> None:
-    for arguments in (["drift", "--why", "Q"], ["drift", "A", "--why", "Q", "--revert"]):
-        result = CliRunner().invoke(program, arguments, obj=None)
-        assert "one stack" in str(result.exception)

@@ -43,7 +43,8 @@ def test_rules_are_named_only_if_they_have_an_effect(stack: WatchedCloudFormatio
 def test_accepted_values_are_named_in_the_stored_report(stack: WatchedCloudFormationStack) -> None:
     stack.accept("Ssh")
     assert "accepted values in s3://control/" in run(stack)
-    assert "accepted values in s3://control/" in run(stack, "--why", "Group")
+    explanation = invoke_cli_without_capsys("explain", "Shop", "Group", "--verbose", *stack.options)
+    assert "accepted values in s3://control/" in explanation.output
     stack.scan()
     assert b"accepted values in s3://control/" in stack.objects[stack.response["report"]]
 

@@ -325,7 +325,7 @@ def test_partial_scan_and_rules_address_a_method(
     )
     ignored = account.run("drift", "Shop", "--ignore-file", str(rules))
     assert (statuses, ignored.status, "no effect" in ignored.err) == ([1, 0], 0, False), ignored.output
-    assert "TimeoutInMillis" in account.run("drift", "Shop", "--why", "It").out
+    assert "TimeoutInMillis" in account.run("explain", "Shop", "It", "--verbose").out
 
 
 def test_failed_listing_is_not_a_deletion(account: Account, gateway: FakeApiGateway) -> None:

@@ -70,7 +70,7 @@ def test_accepted_value_is_suppressed_until_the_template_changes(
     deploy(queue)
     assert get_changes(queue.scan()) == {"Orders.VisibilityTimeout": (30, 7)}
     drift("--revert", "-y")
-    assert run("read", "Shop", "Orders").reports["VisibilityTimeout"] == 7
+    assert run("explain", "Shop", "Orders", "--json").reports["VisibilityTimeout"] == 7
     for seconds in (60, 30):  # The rollback must not revive the acceptance.
         edit(queue, VisibilityTimeout=seconds)
         deploy(queue, VisibilityTimeout=seconds)
@@ -117,7 +117,7 @@ def test_accepted_value_that_cdkd_does_not_capture_is_suppressed(queue: ShopStac
     edit(queue, DelaySeconds=7)
     assert get_changes(queue.scan()) == {"Orders.DelaySeconds": (declared.get("DelaySeconds"), 7)}
     assert drift("--strict", "--revert", "--only", "Orders:DelaySeconds", "-y").status == 0
-    assert run("read", "Shop", "Orders").reports["DelaySeconds"] == 0
+    assert run("explain", "Shop", "Orders", "--json").reports["DelaySeconds"] == 0
 
 
 def test_malformed_acceptances_are_reported_and_preserved(harness: ScannerHarness, queue: ShopStack) -> None:

@@ -63,7 +63,7 @@ def test_failure_is_one_notice_and_an_edit_still_alerts(
     alerts = run_scanner()
     assert len(list_critical(alerts)) == 1
     text = json.dumps(alerts) + account.read_bucket("reports")
-    text += account.run("drift", "Shop", "--why", "Bastion").output
+    text += account.run("explain", "Shop", "Bastion", "--verbose").output
     assert "repair the stack first" in text
     for command in ("--revert", "revert request", "driftwarden accept", "driftwarden keep"):
         assert command not in text

@@ -294,7 +294,7 @@ def test_copy_of_a_no_echo_value_is_redacted(account: Account, leaks: Leaks, dec
     assert account.find_drift() == ["Worker:Environment.Variables.NOTE"]
     outputs = [
         account.run(*command).output
-        for command in (("drift", "Shop"), ("read", "Shop", "Worker"), ACCEPT, REVERT)
+        for command in (("drift", "Shop"), ("explain", "Shop", "Worker", "--json"), ACCEPT, REVERT)
     ]
     assert not leaks("\n".join([*outputs, *map(account.read_bucket, ("control", "reports"))]), SECRET)
     assert (account.get_variables(), account.find_drift()) == (live, [])
