@@ -84,7 +84,7 @@ def skip_retry_delays(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 @pytest.fixture(autouse=True)
 def enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
     """The emulators lack account:ListRegions, so each ownership check would list over thirty regions."""
-    for module in ("state.ownership.lookup", "cli.lookup.stacks", "fleet.region_search"):
+    for module in ("state.ownership.lookup", "cli.lookup.source_search", "fleet.region_search"):
         monkeypatch.setattr(
             f"driftwarden.{module}.list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"]
         )

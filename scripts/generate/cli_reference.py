@@ -11,9 +11,9 @@ from typing import Final
 import click
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
-from driftwarden.cli.examples import EXIT_STATUSES, format_examples
-from driftwarden.cli.help import COMMAND_SECTIONS
-from driftwarden.cli.main import INTERRUPTED, program
+from driftwarden.cli.exit_codes import INTERRUPTED
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.program import COMMAND_SECTIONS, program
 from driftwarden.fleet.region_cache import CACHE_ENV_VAR
 
 TARGET: Final = Path(__file__).resolve().parents[2] / "docs" / "reference" / "cli.md"
@@ -86,24 +86,25 @@ def list_common_options() -> dict[str, tuple[str, str]]:
     return {name: options[name] for name in COMMON_OPTIONS}
 
 
-def render_examples(path: str) -> Iterator[str]:
-    yield from ("\n```sh", *format_examples(path), "```")
+def render_examples(command: DocumentedCommand) -> Iterator[str]:
+    yield from ("\n```sh", *command.format_examples(), "```")
 
 
 def render_command(path: str, command: click.Command) -> Iterator[str]:
     """Yield the section of a command, and those of its subcommands."""
+    assert isinstance(command, DocumentedCommand)
     summary, _, details = format_text(inspect.cleandoc(command.help or "")).partition("\n\n")
     usage = " ".join(command.collect_usage_pieces(click.Context(command)))
     yield f"\n## driftwarden {path}\n\n{summary}\n\n```text\ndriftwarden {path} {usage}\n```"
     if details:
         yield f"\n{details}"
-    yield from render_examples(path)
+    yield from render_examples(command)
     options, shared = list_options(command), list_common_options()
     if rows := [row for name, row in options.items() if row != shared.get(name)]:
         yield from render_table(("Option", "Description"), rows)
     if common := [f"`{name}`" for name, row in shared.items() if row == options.get(name)]:
         yield f"\n[Common options](#common-options): {', '.join(common)}."
-    if statuses := [(str(code), format_text(text)) for code, text in enumerate(EXIT_STATUSES.get(path, ()))]:
+    if statuses := [(str(code), format_text(text)) for code, text in command.exit_statuses.items()]:
         yield from render_table(("Exit status", "Meaning"), statuses)
     if isinstance(command, click.Group):
         for name, subcommand in command.commands.items():
@@ -112,7 +113,7 @@ def render_command(path: str, command: click.Command) -> Iterator[str]:
 
 def render_page() -> str:
     """Return the contents of `docs/reference/cli.md`."""
-    commands = {name: program.commands[name] for names in COMMAND_SECTIONS.values() for name in names}
+    commands = {str(command.name): command for section in COMMAND_SECTIONS.values() for command in section}
     index = [
         (f"[`{name}`](#driftwarden-{name})", command.get_short_help_str(limit=200))
         for name, command in commands.items()
@@ -121,7 +122,7 @@ def render_page() -> str:
         [
             HEADER,
             inspect.cleandoc(program.help or ""),
-            *render_examples(""),
+            *render_examples(program),
             *render_table(("Command", "Purpose"), index),
             *(line for name, command in commands.items() for line in render_command(name, command)),
             "\n## Common options\n\nEach command lists which of these it takes. All take `-h` and `--help`.",

@@ -23,6 +23,8 @@ class DeploymentLookup:
         name: The value of `--deployment`.
         accounts: The accounts to search, in order. With `--role-arn`, the role may be in a member account
             and the deployment in the caller's own.
+        notify: Prints a note about the search.
+        trusts_absence: See `find_deployment`.
     """
 
     name: str
@@ -32,7 +34,8 @@ class DeploymentLookup:
 
     def find(self) -> Deployment:
         """Return the deployment. Raises like `find_deployment`."""
-        if isinstance(result := self._result, ConfigurationError):
+        result = self._result
+        if isinstance(result, ConfigurationError):
             raise result
         return result
 
@@ -65,4 +68,9 @@ class DeploymentLookup:
                 return error
             except ConfigurationError as error:
                 errors.append(error)
-        return next((error for error in errors if not isinstance(error, DeploymentNotFound)), errors[-1])
+
+        # An account that could not be searched may have the deployment, so its error comes first.
+        for failure in errors:
+            if not isinstance(failure, DeploymentNotFound):
+                return failure
+        return errors[-1]

@@ -1,20 +1,13 @@
-"""Sections for the commands and options in `--help`."""
+"""Command classes whose `--help` has examples, exit statuses and sections."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
 
 import click
 
-COMMAND_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    "Find drift": ("drift", "predeploy"),
-    "Investigate": ("status", "explain", "history"),
-    "Respond": ("revert", "keep", "accept", "ignore", "scan"),
-    "Operate a deployment": ("init", "doctor", "rules"),
-    "Reference and tools": ("types", "permissions", "completion"),
-}
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--stack-region", "--only"),
     "What the deploy passes": ("--parameters", "--tags", "--change-set"),
@@ -30,6 +23,7 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict"),
 }  # fmt: skip
 _MAX_SUMMARY_LENGTH: Final = 200
+_MAX_TERM_WIDTH: Final = 24
 _ARGUMENTS_KEY: Final = "driftwarden.arguments"
 
 
@@ -39,20 +33,62 @@ def format_current_command(*options: str) -> str:
     return f"{context.command_path} {shlex.join((*context.meta[_ARGUMENTS_KEY], *options))}"
 
 
-class SectionedGroup(click.Group):
-    """Lists its commands by `COMMAND_SECTIONS`, each with its whole first sentence."""
+class DocumentedCommand(click.Command):
+    """A command whose help ends with its exit statuses and examples.
+
+    Attributes:
+        examples: The purpose of each example, by its arguments: `{"drift Shop": "Scan the stack Shop"}`.
+        exit_statuses: The meaning of each status. Empty if 0 only means success, and 1 an error.
+    """
+
+    def __init__(
+        self, *, examples: Mapping[str, str], exit_statuses: Mapping[int, str] | None = None, **settings: Any
+    ) -> None:
+        super().__init__(**settings)
+        self.examples = examples
+        self.exit_statuses = exit_statuses or {}
+
+        paragraphs = []
+        if self.exit_statuses:
+            statuses = [f"{status}  {meaning}" for status, meaning in self.exit_statuses.items()]
+            paragraphs.append(_format_paragraph("Exit status", statuses))
+        paragraphs.append(_format_paragraph("Examples", self.format_examples()))
+        self.epilog = "\n\n".join(paragraphs)
+
+    def format_examples(self) -> Iterator[str]:
+        """Yield the lines of the examples, each after a shell comment."""
+        for arguments, purpose in self.examples.items():
+            yield f"# {purpose}"
+            yield f"driftwarden {arguments}"
+
+
+class DocumentedGroup(DocumentedCommand, click.Group):
+    """A command with subcommands, which have examples too."""
+
+    command_class = DocumentedCommand
+
+
+class SectionedGroup(DocumentedGroup):
+    """Lists its commands under the headings of `sections`, each with its whole first sentence."""
+
+    def __init__(self, *, sections: Mapping[str, Sequence[click.Command]], **settings: Any) -> None:
+        super().__init__(**settings)
+        self._names_by_heading: dict[str, list[str]] = {}
+        for heading, commands in sections.items():
+            self._names_by_heading[heading] = [str(command.name) for command in commands]
+            for command in commands:
+                self.add_command(command)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        rows = {
-            name: (name, c.get_short_help_str(_MAX_SUMMARY_LENGTH))
-            for name, c in self.commands.items()
-            if not c.hidden
-        }
-        _write_sections(formatter, rows, COMMAND_SECTIONS, "Other commands")
+        rows = {}
+        for name, command in self.commands.items():
+            if not command.hidden:
+                rows[name] = (name, command.get_short_help_str(_MAX_SUMMARY_LENGTH))
+        _write_sections(formatter, rows, self._names_by_heading, "Other commands")
 
 
-class SectionedCommand(click.Command):
-    """Lists its options by `OPTION_SECTIONS`."""
+class SectionedCommand(DocumentedCommand):
+    """Lists its options by `OPTION_SECTIONS`, and keeps its arguments for `format_current_command`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[_ARGUMENTS_KEY] = tuple(args)
@@ -60,20 +96,30 @@ class SectionedCommand(click.Command):
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         options = (param for param in self.get_params(ctx) if isinstance(param, click.Option))
-        rows = {option.opts[-1]: row for option in options if (row := option.get_help_record(ctx))}
+        rows = {}
+        for option in options:
+            if row := option.get_help_record(ctx):
+                long_name = option.opts[-1]
+                rows[long_name] = row
         _write_sections(formatter, rows, OPTION_SECTIONS, "Other options")
+
+
+def _format_paragraph(title: str, lines: Iterable[str]) -> str:
+    # click does not rewrap a paragraph that starts with \b.
+    return "\n  ".join([f"\b\n{title}:", *lines])
 
 
 def _write_sections(
     formatter: click.HelpFormatter,
     rows: Mapping[str, tuple[str, str]],
-    sections: Mapping[str, tuple[str, ...]],
+    sections: Mapping[str, Sequence[str]],
     default_title: str,
 ) -> None:
     """Write (term, description) rows, which are keyed by the names that `sections` uses."""
     others = [name for name in rows if not any(name in names for names in sections.values())]
     # Padded terms align the descriptions across sections.
-    width = min(max(len(term) for term, _ in rows.values()), 24)
+    longest_term = max(len(term) for term, _ in rows.values())
+    width = min(longest_term, _MAX_TERM_WIDTH)
     for title, names in (*sections.items(), (default_title, others)):
         if listed := [rows[name] for name in names if name in rows]:
             with formatter.section(title):

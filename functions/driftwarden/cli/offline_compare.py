@@ -96,6 +96,13 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         raise _InvalidCaseError("aws must be an object, or null for a deleted resource")
     if record.resource_type == NESTED_STACK_TYPE:
         return {"outcome": "unsupported", "changes": []}
+    return _compare_properties(case, record, live, why)
+
+
+def _compare_properties(
+    case: Mapping[str, Any], record: ResourceState, live: Mapping[str, Any], why: bool
+) -> dict[str, Any]:
+    """Run the steps of a scan that follow the read, and return the result for one line."""
     state = _build_state(case, record)
     context = ComparisonContext(
         region=state.ref.region,
@@ -112,12 +119,17 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
         context=context,
         resolve=lambda variant: resolve_baseline(variant, state, resolver, live=live),
     ).build(record, baseline)
-    record, baseline = expected.record, expected.baseline
-    decisions: list[Decision] | None = [] if why else None
+    record = expected.record
+    baseline = expected.baseline
+
+    decisions: list[Decision] | None = None
+    if why:
+        decisions = []
     differences = expected.compare(live, context, decisions)
     if differences or why:
         register_recorded_secrets(state.records.values(), baseline.redactor)
     verdict = _build_verdict(_exclude_routine(differences, state.ref, record), baseline, record)
+
     gaps = find_gaps(record, live, [item.path for item in differences]) + baseline.gaps
     resource = ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN, gaps=gaps)
     if gaps:
@@ -136,10 +148,14 @@ def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
 
 
 def _exclude_routine(differences: list[Difference], ref: StackRef, record: ResourceState) -> list[Difference]:
-    """A line has no source, so the stack's name alone selects the tool."""
-    tool, kind = find_managing_tool(replace(ref, source=SourceKind.CLOUDFORMATION)), record.resource_type
+    """Drop the changes that a stack's managing tool makes. Only the stack's name identifies the tool here."""
+    tool = find_managing_tool(replace(ref, source=SourceKind.CLOUDFORMATION))
+    if tool is None:
+        return differences
     return [
-        d for d in differences if not (tool and tool.find_routine_change(kind, d.path, d.expected, d.live))
+        item
+        for item in differences
+        if not tool.find_routine_change(record.resource_type, item.path, item.expected, item.live)
     ]
 
 
@@ -147,13 +163,19 @@ def _build_verdict(
     differences: list[Difference], baseline: ResolvedBaseline, record: ResourceState
 ) -> dict[str, Any]:
     """Group the differences by kind, with whole lists as in `drift --json`."""
-    verdict: dict[str, Any] = {"outcome": "clean" if baseline.cause is None else "notCompared", "changes": []}
+    verdict: dict[str, Any] = {"outcome": "clean", "changes": []}
     for kind, group in _GROUPS.items():
-        if found := {(d.parent or d).path: d.parent or d for d in differences if d.kind is kind}:
-            verdict[group] = [serialize_change(build_finding(d, baseline, record)) for d in found.values()]
+        whole_values = [item.parent or item for item in differences if item.kind is kind]
+        by_path = {item.path: item for item in whole_values}
+        if findings := [build_finding(item, baseline, record) for item in by_path.values()]:
+            verdict[group] = [serialize_change(finding) for finding in findings]
+
+    if baseline.cause is not None:
+        verdict["outcome"] = "notCompared"
+        verdict["cause"] = str(baseline.cause)
     if verdict["changes"]:
         verdict["outcome"] = "drifted"
-    return verdict if baseline.cause is None else verdict | {"cause": str(baseline.cause)}
+    return verdict
 
 
 def _build_state(case: Mapping[str, Any], record: ResourceState) -> StackState:
@@ -194,6 +216,8 @@ def _get_object(case: Mapping[str, Any], key: str) -> Mapping[str, Any]:
 
 
 def _parse_paths(value: Any) -> Iterator[Path]:
-    for leaf in value if isinstance(value, list) else ():
+    if not isinstance(value, list):
+        return
+    for leaf in value:
         if isinstance(leaf, list) and leaf and all(isinstance(part, str | int) for part in leaf):
             yield tuple(leaf)

@@ -1,29 +1,30 @@
-"""Options shared between commands, and session construction from their values."""
+"""The options that several commands share.
+
+Each group of options has a decorator that declares them to click, and a dataclass that holds their values:
+for example, `connection_options` and `ConnectionOptions`. A command's own dataclass extends those of its
+groups, and `pass_options` fills it.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from datetime import UTC, datetime
-from functools import partial
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import partial, wraps
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import click
 from click.core import ParameterSource
 
-from driftwarden.aws.clients import Clients
-from driftwarden.cli.deployment_lookup import DeploymentLookup
-from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import REGION_PATTERN, SeverityLevel, SourceKind
 from driftwarden.core.stack_query import ALL_REGIONS
-from driftwarden.reports.formats import FORMATS
-from driftwarden.scan.sources import open_source
 
 F = TypeVar("F", bound=Callable[..., Any])
+OptionsT = TypeVar("OptionsT")
 
 _SCAN_OPTIONS: Final = (
     "source", "profile", "role_arn", "region", "state_bucket", "state_prefix", "control_bucket",
@@ -31,7 +32,83 @@ _SCAN_OPTIONS: Final = (
 )  # fmt: skip
 
 
+class DriftAction(StrEnum):
+    """What a command does with the drift that it finds."""
+
+    REPORT = "report"
+    ACCEPT = "accept"
+    REVERT = "revert"
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConnectionOptions:
+    """The values of `connection_options`: how to reach an account and its stacks."""
+
+    control_bucket: str | None
+    profile: str | None
+    role_arn: str | None
+    region: str | None
+    verbose: bool
+    source: SourceKind | None
+    state_bucket: str | None
+    state_prefix: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class ControlOptions(ConnectionOptions):
+    """Adds `deployment_option`, for a command that uses the deployment's control bucket."""
+
+    deployment: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class ScannerDataOptions(ControlOptions):
+    """The values of `scanner_data_options`."""
+
+    reports_bucket: str | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class DeploymentOptions:
+    """The values of `deployment_options`, for a command that only calls the deployment."""
+
+    deployment: str
+    profile: str | None
+    as_json: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class FormatOptions:
+    """The values of `--format` and `--json`."""
+
+    output_format: str | None
+    as_json: bool
+
+    @property
+    def selected_format(self) -> str:
+        """The format that both options select. Raises UsageError if they conflict."""
+        if not self.as_json:
+            return self.output_format or "text"
+        if self.output_format not in (None, "json"):
+            raise UsageError(f"--json and --format {self.output_format} are mutually exclusive.")
+        return "json"
+
+
+def pass_options(options_class: type[OptionsT]) -> Callable[[Callable[[OptionsT], int]], Callable[..., int]]:
+    """Pass a command the values of all its parameters as one instance of a dataclass."""
+
+    def decorate(command: Callable[[OptionsT], int]) -> Callable[..., int]:
+        @wraps(command)
+        def run(**values: Any) -> int:
+            return command(options_class(**values))
+
+        return run
+
+    return decorate
+
+
 def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
+    """Return one decorator that adds all the options, in this order."""
 
     def decorate(function: F) -> F:
         for option in reversed(options):
@@ -43,17 +120,37 @@ def _combine_options(*options: Callable[[F], F]) -> Callable[[F], F]:
 
 def _check_region(context: click.Context, parameter: click.Parameter, region: str | None) -> str | None:
     if region is not None and not re.fullmatch(REGION_PATTERN, region):
-        choice = f", or `{ALL_REGIONS}`" if parameter.multiple else ""
-        raise click.BadParameter(f"use the name of a region, such as eu-west-1{choice}.")
+        raise click.BadParameter("use the name of a region, such as eu-west-1.")
     return region
 
 
-def _check_regions(context: click.Context, parameter: click.Parameter, regions: Sequence[str]) -> list[Any]:
-    """Validate the values of a repeatable `--stack-region`."""
-    if {ALL_REGIONS, "*"} & set(regions):
-        return [ALL_REGIONS]
-    return [_check_region(context, parameter, region) for region in dict.fromkeys(regions)]
+def _check_regions(
+    context: click.Context, parameter: click.Parameter, regions: Sequence[str]
+) -> tuple[str, ...]:
+    """Validate the values of a repeatable `--stack-region`, and remove duplicates."""
+    if ALL_REGIONS in regions or "*" in regions:
+        return (ALL_REGIONS,)
+    if not all(re.fullmatch(REGION_PATTERN, region) for region in regions):
+        raise click.BadParameter(f"use the name of a region, such as eu-west-1, or `{ALL_REGIONS}`.")
+    return tuple(dict.fromkeys(regions))
 
+
+def _parse_source(context: click.Context, parameter: click.Parameter, value: str | None) -> SourceKind | None:
+    if value is None:
+        return None
+    return SourceKind(value)
+
+
+def parse_severity(
+    context: click.Context, parameter: click.Parameter, value: str | None
+) -> SeverityLevel | None:
+    """Convert the value of an option whose choices are the severities."""
+    if value is None:
+        return None
+    return SeverityLevel(value)
+
+
+names_argument = click.argument("names", nargs=-1, metavar="[STACK|ID|ACCOUNT]...")
 
 stack_region_option = click.option(
     "--stack-region",
@@ -90,6 +187,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 source_option = click.option(
     "--source",
     type=click.Choice([kind.value for kind in SourceKind]),
+    callback=_parse_source,
     help="Only the stacks that this tool deploys. Default: both, or cdkd if you name a state bucket.",
 )
 
@@ -153,7 +251,7 @@ output_option = click.option(
 fail_on_option = click.option(
     "--fail-on",
     type=click.Choice([level.value for level in SeverityLevel]),
-    callback=lambda context, parameter, value: value and SeverityLevel(value),
+    callback=parse_severity,
     help="Lowest severity that causes exit status 1.",
 )
 
@@ -163,99 +261,12 @@ ignore_file_option = click.option(
     help="Use this rule file instead of the stored one.",
 )
 
-_OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
-
-detection_options = _combine_options(
-    click.option(
-        "--format",
-        "output_format",
-        type=click.Choice(_OUTPUT_FORMATS),
-        metavar="NAME",
-        help=f"Output format: {', '.join(_OUTPUT_FORMATS)}.",
-    ),
-    output_option,
-    fail_on_option,
-    reports_option,
-)
-
-
-def _parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
-    if value and value.date() < datetime.now(UTC).date():
-        raise click.BadParameter("the date is in the past.")
-    return value.date().isoformat() if value else ""
-
-
-remediation_options = _combine_options(
-    click.option(
-        "--accept", is_flag=True, help="Accept the live values as correct. The template stays as it is."
-    ),
-    click.option(
-        "--reason", default="", help="With --accept: why the values are correct. Reports and alerts show it."
-    ),
-    click.option(
-        "--expires",
-        type=click.DateTime(["%Y-%m-%d"]),
-        metavar="YYYY-MM-DD",
-        callback=_parse_expiry,
-        help="With --accept: the last day (UTC) on which the values are accepted.",
-    ),
-    click.option("--revert", is_flag=True, help="Set the live values back to the expected values."),
-    click.option(
-        "--remove-undeclared",
-        is_flag=True,
-        help="With --revert: also remove undeclared values and additions.",
-    ),
-    click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan."),
-    click.option(
-        "--concurrency",
-        type=click.IntRange(min=1),
-        default=4,
-        show_default=True,
-        metavar="N",
-        help="With --revert: how many resources to update at once.",
-    ),
-    click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation."),
-)
-
-
-def create_session(options: dict[str, Any], *, trusts_absence: bool = False) -> CommandSession:
-    """Create a session from the parsed `connection_options`, without a request to AWS.
-
-    Its source is cdkd. Use `StackSearch` to find the source of the command's stacks.
-    Its option `output_format` is never None. For `trusts_absence`, see `find_deployment`.
-    """
-    output_format = _resolve_format(options.get("output_format"), as_json=options.get("as_json", False))
-    redactor = click.get_current_context().obj
-    out = ConsoleOutput(json=output_format != "text", redactor=redactor)
-    if options["verbose"]:
-        out.enable_debug_logging()
-    if options["region"]:
-        out.warn("--region is deprecated; set AWS_REGION or use a profile.")
-    own = Clients(region=options["region"], profile=options["profile"])
-    clients = own.assume_role(options["role_arn"])
-    store = open_source(
-        SourceKind.CDKD, clients, state_bucket=options["state_bucket"], state_prefix=options["state_prefix"]
-    )
-    name, accounts = options.get("deployment", DEFAULT_DEPLOYMENT), [*dict.fromkeys((clients, own))]
-    return CommandSession(
-        options=options | {"output_format": output_format},
-        store=store,
-        clients=clients,
-        redactor=redactor,
-        out=out,
-        deployment=DeploymentLookup(name, accounts, out.print_note, trusts_absence),
-    )
-
-
-def _resolve_format(output_format: str | None, *, as_json: bool) -> str:
-    """Return the output format that `--format` and `--json` select."""
-    if as_json and output_format not in (None, "json"):
-        raise UsageError(f"--json and --format {output_format} are mutually exclusive.")
-    return "json" if as_json else output_format or "text"
-
 
 def list_scan_arguments(names: Sequence[str] = _SCAN_OPTIONS) -> tuple[str, ...]:
-    """Return the options of the running command that select the account, the storage and the rules."""
+    """Return the given options that a suggested command must repeat, such as `("--profile=prod",)`.
+
+    By default, these are the options that select the account, the storage and the rules.
+    """
     context = click.get_current_context()
     given = [name for name in names if context.get_parameter_source(name) is ParameterSource.COMMANDLINE]
     return tuple(f"--{name.replace('_', '-')}={context.params[name]}" for name in given)

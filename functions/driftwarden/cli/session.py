@@ -1,177 +1,134 @@
-"""Session and state loading shared by the commands."""
+"""The session of a command: the AWS clients, stacks and output that all its steps use."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from pathlib import Path
+from typing import NamedTuple
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.cli.invocation import get_invocation
+from driftwarden.cli.options import ConnectionOptions, ControlOptions, DriftAction, ScannerDataOptions
 from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import (
-    StateBucketError,
-    StateError,
-    UsageError,
-)
-from driftwarden.core.findings import Finding, ResourceResult, StackReport
-from driftwarden.core.formatting.names import suggest_names
-from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef, StackState
-from driftwarden.core.rules.ignore_rules import FileRule
-from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.core.text_files import read_text
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings, scan_stacks
-from driftwarden.secrets import Redactor
+from driftwarden.scan.sources import open_source
+from driftwarden.secrets.redact import Redactor
 from driftwarden.state.source import StackSource
 
-FAILED: Final = 1
-"""Exit code for both drift and errors, as in `cdkd drift`."""
 
-MAX_CONCURRENT_LOADS: Final = 16
+class StateLocation(NamedTuple):
+    """Where cdkd stores the state of a stack."""
+
+    bucket: str
+    prefix: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CommandSession:
-    """The parsed options, stack source, AWS clients, redactor and output streams of one command."""
+    """What the steps of one command share. `create_session` builds it.
 
-    options: Mapping[str, Any] = field(repr=False)
+    Attributes:
+        store: The stacks of one source. It starts as cdkd; `StackSearch.open_session` selects the other.
+        regions: The values of a repeatable `--stack-region`, or None if the command has no such option.
+        ignore_file: A local rule file to use instead of the stored one.
+        limits: API rate limits shared by all scans of the account.
+    """
+
+    options: ConnectionOptions = field(repr=False)
     store: StackSource
     clients: Clients
     redactor: Redactor
     out: ConsoleOutput
     deployment: DeploymentLookup
+    regions: Sequence[str] | None
+    ignore_file: Path | None
+    action: DriftAction
     limits: RateLimiter = field(default_factory=RateLimiter)
-    """API rate limits shared by all scans of the account."""
 
-    def with_options(self, **options: Any) -> CommandSession:
-        """Return the session with other values of some options. Its store and clients stay the same."""
-        return replace(self, options={**self.options, **options})
+    @property
+    def uses_deployment(self) -> bool:
+        """Whether the command has `--deployment`. `init` and `permissions` do not."""
+        return isinstance(self.options, ControlOptions)
 
-    def confirm(self, question: str) -> bool:
-        """Return whether the user agrees or passed `--yes`. If not, say that nothing was changed."""
-        if not (is_confirmed := self.options["yes"] or self.out.confirm(question)):
-            self.out.print_line("Nothing was changed.")
-        return is_confirmed
+    @property
+    def reports_bucket(self) -> str | None:
+        """The bucket that `--reports-bucket` names, if any."""
+        if isinstance(self.options, ScannerDataOptions):
+            return self.options.reports_bucket
+        return None
+
+    def with_state_location(self, location: StateLocation | None) -> CommandSession:
+        """Return a session for which `switch_source` opens cdkd's state at `location`, if that is known."""
+        if location is None:
+            return self
+        options = replace(self.options, state_bucket=location.bucket, state_prefix=location.prefix)
+        return replace(self, options=options)
+
+    def confirm(self, question: str, *, assume_yes: bool) -> bool:
+        """Return whether the user agrees. If not, say that nothing was changed."""
+        if assume_yes or self.out.confirm(question):
+            return True
+        self.out.print_line("Nothing was changed.")
+        return False
 
 
-def scan_for_findings(session: CommandSession, ref: StackRef, settings: ScanSettings) -> Sequence[Finding]:
-    """Scan a whole stack and return its findings, in order to look up an id."""
-    state, settings = session.store.load(ref), replace(settings, only=SELECT_ALL)
-    (report,) = scan_stacks([state], session.clients, settings=settings, redactor=session.redactor)
-    return report.findings
+def create_session(
+    options: ConnectionOptions,
+    *,
+    prints_document: bool = False,
+    regions: Sequence[str] | None = None,
+    ignore_file: Path | None = None,
+    action: DriftAction = DriftAction.REPORT,
+    trusts_absence: bool = False,
+) -> CommandSession:
+    """Create the session of the running command, without a request to AWS.
 
-
-def load_states(
-    session: CommandSession, refs: Sequence[StackRef], *, raise_errors: bool
-) -> list[StackState | StackReport]:
-    """Load stack states concurrently.
-
-    An unreadable state yields a not-compared report instead, or raises StateError if `raise_errors` is set.
+    Args:
+        options: The command's options.
+        prints_document: Keep stdout for JSON or another document, and print all text to stderr.
+        regions: The values of `--stack-region`, if the command can repeat it.
+        ignore_file: The value of `--ignore-file`.
+        action: A command that accepts or reverts fails if it cannot locate the stored acceptances.
+        trusts_absence: See `find_deployment`.
     """
+    invocation = get_invocation()
+    out = invocation.create_output(json=prints_document)
+    if options.verbose:
+        out.enable_debug_logging()
+    if options.region:
+        out.warn("--region is deprecated; set AWS_REGION or use a profile.")
 
-    def load_one(ref: StackRef) -> StackState | StackReport:
-        try:
-            return session.store.load(ref)
-        except StateError as error:
-            if raise_errors:
-                raise
-            return build_unreadable_report(ref, str(error), session)
+    caller_clients = Clients(region=options.region, profile=options.profile)
+    clients = caller_clients.assume_role(options.role_arn)
+    store = open_source(
+        SourceKind.CDKD, clients, state_bucket=options.state_bucket, state_prefix=options.state_prefix
+    )
 
-    return map_concurrently(load_one, refs, MAX_CONCURRENT_LOADS)
+    deployment_name = DEFAULT_DEPLOYMENT
+    if isinstance(options, ControlOptions):
+        deployment_name = options.deployment
+    accounts = [clients]
+    if caller_clients != clients:
+        accounts.append(caller_clients)
 
-
-def apply_selector(
-    only: ResourceSelector, loaded: list[StackState | StackReport]
-) -> tuple[ResourceSelector, list[StackState | StackReport]]:
-    """Match `--only` against the loaded stacks.
-
-    Returns:
-        The selector with full logical ids, and the stacks that have a selected resource or unreadable state.
-
-    Raises:
-        UsageError: A selected logical id is ambiguous, or exists in none of the stacks.
-    """
-    names = [set(list_logical_ids(stack)) if isinstance(stack, StackState) else set() for stack in loaded]
-    known = set[str]().union(*names)
-    only = only.expand(known)
-    if unknown := sorted(only.paths.keys() - known):
-        hint = suggest_names(unknown[0], sorted(known), "They have")
-        raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}. {hint}")
-    return only, [
-        stack
-        for stack, logical_ids in zip(loaded, names, strict=True)
-        if not only or isinstance(stack, StackReport) or logical_ids & only.paths.keys()
-    ]
-
-
-def list_logical_ids(state: StackState) -> dict[str, str]:
-    """Return a stack's logical ids, including those of malformed records, each with its construct path."""
-    paths = {name: record.construct_path for name, record in state.records.items()}
-    return paths | {row.logical_id: "" for row in state.unreadable}
+    return CommandSession(
+        options=options,
+        store=store,
+        clients=clients,
+        redactor=invocation.redactor,
+        out=out,
+        deployment=DeploymentLookup(deployment_name, accounts, out.print_note, trusts_absence),
+        regions=regions,
+        ignore_file=ignore_file,
+        action=action,
+    )
 
 
 def warn_about_stack(session: CommandSession, ref: StackRef, warnings: Iterable[str]) -> None:
     """Print warnings to stderr, each prefixed with the stack."""
     for warning in warnings:
         session.out.warn(f"{ref.name} ({ref.region}): {warning}")
-
-
-def warn_unmatched_paths(
-    session: CommandSession, only: ResourceSelector, reports: Iterable[StackReport]
-) -> None:
-    """Warn about `--only` paths that match no difference."""
-    for report in reports:
-        expanded = only.expand({resource.logical_id for resource in report.resources})
-        for text in expanded.describe_unmatched(report.findings):
-            session.out.warn(f"--only: {text}")
-
-
-def requires_control_objects(session: CommandSession) -> bool:
-    """Return whether unreadable acceptances or rules stop the command, because it could undo their values."""
-    if not session.options.get("revert"):
-        return False
-    # Without a deployment, a role that cdkd uses may be able to read only cdkd's own keys.
-    return session.store.kind is not SourceKind.CDKD or session.deployment.is_known()
-
-
-def load_ignore_rules(session: CommandSession) -> tuple[FileRule, ...]:
-    """Load ignore rules from `--ignore-file`, or else from the state bucket.
-
-    If the rules in the bucket cannot be read, a warning is printed and nothing is ignored, unless
-    the command `requires_control_objects`.
-
-    Raises:
-        ConfigurationError: The file is unreadable, or invalid without a valid earlier version.
-        StateError: The state bucket does not exist, or the required rules could not be read.
-    """
-    if file := session.options.get("ignore_file"):
-        return parse_rules(read_text(file), str(file))
-    if session.store.control.has_bucket:
-        _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
-    try:
-        stored = session.store.control.load_rule_file().require_known()
-    except StateBucketError as error:
-        if requires_control_objects(session):
-            raise StateError(
-                f"Nothing was reverted, because the ignore rules are unknown. {error}"
-            ) from error
-        session.out.warn(f"no ignore rule is applied: {error}")
-        return ()
-    if stored.problem:
-        session.out.warn(*stored.problem)
-    return stored.rules
-
-
-def build_unreadable_report(ref: StackRef, reason: str, session: CommandSession) -> StackReport:
-    """Return a report that lists a stack as not compared, so that no output format shows it as clean."""
-    resource = ResourceResult(
-        logical_id="(state record)",
-        resource_type="",
-        outcome=Outcome.NOT_COMPARED,
-        cause=NotComparedCause.UNREADABLE_MAP,
-        reason=reason,
-    )
-    return StackReport(ref=ref, resources=(session.redactor.redact_resource(resource),))

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import signal
 import sys
+
+from driftwarden.cli.exit_codes import INTERRUPTED
 
 
 def start() -> None:
-    """Import and run the CLI. Ctrl-C during the slow imports exits without a traceback."""
+    """Import and run the CLI. Ctrl-C during the import exits without a traceback."""
     try:
         from driftwarden.cli.main import main
     except KeyboardInterrupt:
-        sys.exit(128 + signal.SIGINT)
+        sys.exit(INTERRUPTED)
     main()

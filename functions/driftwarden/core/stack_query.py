@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, is_stack_of
@@ -30,14 +30,15 @@ class StackQuery:
     source: str | None = None
 
     @classmethod
-    def parse(cls, text: str, options: Mapping[str, Any]) -> StackQuery:
+    def parse(
+        cls, text: str, *, account: str = "", regions: Sequence[str] = (), source: str | None = None
+    ) -> StackQuery:
         """Parse `NAME`, `ACCOUNT/NAME` or `ACCOUNT`, with `--account`, `--stack-region` and `--source`."""
-        account = options.get("account", "")
         if match := re.fullmatch(r"(\d{12})(?:/(.+))?", text):
             account = match[1]
             text = match[2] or "*"
-        regions = tuple(region for region in options.get("regions", ()) if region != ALL_REGIONS)
-        return cls(text, account, regions, options.get("source"))
+        regions = tuple(region for region in regions if region != ALL_REGIONS)
+        return cls(text, account, regions, source)
 
     @classmethod
     def from_stack(cls, stack: StackId) -> StackQuery:

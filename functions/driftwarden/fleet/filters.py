@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
 
 from driftwarden.core.construct_paths import (
     contains_construct,
@@ -25,13 +24,15 @@ class StackFilter:
     The methods raise UsageError for an unknown name, because an empty result would look clean.
     """
 
-    def __init__(self, names: Sequence[str], options: Mapping[str, Any], known: Collection[StackId]) -> None:
+    def __init__(
+        self, names: Sequence[str], known: Collection[StackId], *, regions: Sequence[str], source: str | None
+    ) -> None:
         self._known = known
-        self._queries = [StackQuery.parse(name, options) for name in names]
+        self._queries = [StackQuery.parse(name, regions=regions, source=source) for name in names]
         self.stacks = {stack for query in self._queries for stack in self._select(query)}
         """The stacks that can have selected findings."""
         if not names:
-            self.stacks = set(filter(StackQuery.parse("*", options).allows, known))
+            self.stacks = set(filter(StackQuery.parse("*", regions=regions, source=source).allows, known))
 
     def check_names(self, bucket: ReportBucket, paths: Mapping[str, str]) -> None:
         """Check each id and construct path. `paths` has the construct paths of the stacks' findings by id."""

@@ -109,5 +109,5 @@ def test_only_advice_that_knows_the_installation_names_the_configuration_file() 
         "cli/commands/doctor/monitoring.py",
         # `init` creates the configuration file.
         "cli/commands/init/run.py",
-        "cli/deployment.py",
+        "cli/commands/init/__init__.py",
     }

@@ -11,7 +11,7 @@ from typing import Final
 import click
 import pytest
 
-from driftwarden.cli.main import program
+from driftwarden.cli.program import program
 from driftwarden.core.rules.rule_file import parse_rule_file
 from infra.config.models import load_config
 from tests.support.paths import ROOT

@@ -9,7 +9,8 @@ import sys
 
 import pytest
 
-from driftwarden.cli.output.console import ConsoleOutput, escape_unencodable_output
+from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.output.streams import escape_unencodable_output
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, StackRef
 from driftwarden.secrets import Redactor

@@ -6,25 +6,12 @@ import re
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
 
 import click
 import pytest
 
-from driftwarden.cli.examples import EXAMPLES, format_examples
-from driftwarden.cli.main import program
-
-
-def walk_commands(
-    command: click.Command = program, command_path: str = ""
-) -> Iterator[tuple[str, click.Command]]:
-    yield command_path, command
-    if isinstance(command, click.Group):
-        for name, subcommand in command.commands.items():
-            yield from walk_commands(subcommand, f"{command_path} {name}".strip())
-
-
-COMMANDS = dict(walk_commands())
+from driftwarden.cli.program import program
+from tests.support.cli.commands import COMMANDS
 
 
 @pytest.mark.parametrize("command_path", sorted(COMMANDS))
@@ -34,7 +21,7 @@ def test_help_fits_80_columns_and_has_examples(command_path: str) -> None:
     )
     lines = COMMANDS[command_path].get_help(context).splitlines()
     assert [line for line in lines if len(line) > 80] == []
-    examples = [f"    {line}" for line in format_examples(command_path)]
+    examples = [f"    {line}" for line in COMMANDS[command_path].format_examples()]
     assert lines[-len(examples) :] == examples
 
 
@@ -62,11 +49,9 @@ def test_options_of_drift_are_grouped() -> None:
     ]
 
 
-def test_examples_match_commands() -> None:
-    assert EXAMPLES.keys() == COMMANDS.keys()
-
-
-@pytest.mark.parametrize("example", sorted({item for some in EXAMPLES.values() for item in some}))
+@pytest.mark.parametrize(
+    "example", sorted({item for command in COMMANDS.values() for item in command.examples})
+)
 def test_example_parses(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
     invoked = []
     monkeypatch.setattr(click.Command, "invoke", lambda self, context: invoked.append(self.name))

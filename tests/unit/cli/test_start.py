@@ -1,7 +1,8 @@
-"""`driftwarden drift` imports only the modules that detection needs."""
+"""The CLI imports only the modules that a command line needs."""
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 
@@ -15,11 +16,28 @@ LAZY_MODULES = {
     "driftwarden.remediation": "only needed for --accept and --revert",
     "driftwarden.reports.document": "only needed to save reports",
 }
+SLOW_MODULES = {
+    "boto3",
+    "botocore",
+    "pydantic",
+    "rich",
+    "yaml",
+    "driftwarden.resources",
+    "driftwarden.secrets",
+}
+START_AND_LIST_MODULES = """
+import sys
+from driftwarden.cli.start import start
+try:
+    start()
+finally:
+    print(*sys.modules, file=sys.stderr)
+"""
 
 
 @pytest.fixture(scope="module")
 def loaded_modules() -> frozenset[str]:
-    program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.drift.detect; print(*sys.modules)"
+    program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.drift.run; print(*sys.modules)"
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     return frozenset(result.stdout.split())
 
@@ -28,3 +46,37 @@ def loaded_modules() -> frozenset[str]:
 def test_detection_does_not_import_module(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
     assert "driftwarden.scan.stack" in loaded_modules
     assert module not in loaded_modules, reason
+
+
+def request_completion(words: str) -> dict[str, str]:
+    """Return the variables with which bash completes the last word."""
+    return {
+        "_DRIFTWARDEN_COMPLETE": "bash_complete",
+        "COMP_WORDS": f"driftwarden {words}",
+        "COMP_CWORD": str(len(words.split())),
+    }
+
+
+@pytest.mark.parametrize(
+    ("arguments", "variables", "expected"),
+    [
+        ("--version", {}, "driftwarden, version"),
+        ("--help", {}, "Find drift:"),
+        ("drift --help", {}, "--remove-undeclared"),
+        ("revert request --help", {}, "--reason"),
+        ("completion zsh", {}, "zsh_complete"),
+        ("", request_completion("dr"), "plain,drift"),
+        ("", request_completion("drift --rev"), "plain,--revert"),
+        ("", request_completion("drift --format sa"), "plain,sarif"),
+    ],
+)
+def test_help_and_completion_import_no_slow_module(
+    arguments: str, variables: dict[str, str], expected: str
+) -> None:
+    command = [sys.executable, "-c", START_AND_LIST_MODULES, *arguments.split()]
+    result = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, check=True)
+
+    assert expected in result.stdout
+    modules = set(result.stderr.split())
+    assert "click" in modules
+    assert modules & SLOW_MODULES == set()

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from driftwarden.cli.main import program
 from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.program import program
 
 SECRET = "tr0ub4dor-and-3"
 

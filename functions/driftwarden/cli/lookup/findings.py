@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from driftwarden.cli.lookup.resources import find_resource_stack
 from driftwarden.cli.lookup.stacks import StackSearch
-from driftwarden.cli.session import CommandSession
+from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.finding_ids import complete_id, find_stack, is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
@@ -38,26 +38,34 @@ class StoredFinding:
     @property
     def logical_id(self) -> str:
         """The finding's resource, or an empty string if the history does not have the finding."""
-        return self.tracked.logical_id if self.tracked else ""
+        if not self.tracked:
+            return ""
+        return self.tracked.logical_id
 
     @property
     def id(self) -> str:
         """The finding's complete id, or an empty string if the history does not have the finding."""
-        return self.history.get_id(self.tracked) if self.history and self.tracked else ""
+        if self.history and self.tracked:
+            return self.history.get_id(self.tracked)
+        return ""
 
     @property
     def finding(self) -> Finding | None:
         """The finding in `report`. A failed or incomplete scan has none."""
-        findings = self.report.findings if self.report and self.tracked else ()
-        return next((item for item in findings if item.id == self.id), None)
+        if not (self.report and self.tracked):
+            return None
+        return next((item for item in self.report.findings if item.id == self.id), None)
 
     @property
-    def state_options(self) -> dict[str, str]:
-        """The options of `switch_source` that select the cdkd state which the scanner read."""
-        state = self.report.state if self.report else None
-        if not (state and state.bucket):
-            return {}
-        return {"state_bucket": state.bucket, "state_prefix": state.key.rpartition(f"/{self.stack.name}/")[0]}
+    def state_location(self) -> StateLocation | None:
+        """Where the scanner read cdkd's state. None for a CloudFormation stack, or without a report."""
+        if self.report is None:
+            return None
+        state = self.report.state
+        if state is None or not state.bucket:
+            return None
+        prefix, _, _ = state.key.rpartition(f"/{self.stack.name}/")
+        return StateLocation(state.bucket, prefix)
 
 
 def find_finding(
@@ -70,21 +78,33 @@ def find_finding(
     Raises:
         PublishError: The bucket could not be read.
     """
-    stack = find_stack([target], bucket.list_stacks(HISTORIES)) if bucket and is_finding_id(target) else None
+    stack = None
+    if bucket and is_finding_id(target):
+        stack = find_stack([target], bucket.list_stacks(HISTORIES))
     if stack is None:
         ref = find_resource_stack(StackSearch(session, [target, resource]), target, resource)
         stack = StackId.from_ref(ref, session.clients.account_id)
     if bucket is None:
         return StoredFinding(stack)
+
     stored = load_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
     history = stored.record
-    name = resource or target
-    ids = [key for key in history.findings_by_id if is_finding_id(name) and key.startswith(name)]
-    tracked = history.findings_by_id[complete_id(name, ids)] if ids else None
+    tracked = _find_tracked(history, resource or target)
+
     # A partial scan does not replace the latest report, and that report omits an ended finding.
     report = load_latest_report(bucket, stack)
     if tracked and not (report and report.finished_at == tracked.last_seen):
         report = load_report_at(bucket, stack, tracked.last_seen) or report
     return StoredFinding(stack, history, report, tracked)
+
+
+def _find_tracked(history: FindingHistory, name: str) -> TrackedFinding | None:
+    """Return the finding whose id starts with `name`. Raises UsageError if there are several."""
+    if not is_finding_id(name):
+        return None
+    ids = [finding_id for finding_id in history.findings_by_id if finding_id.startswith(name)]
+    if not ids:
+        return None
+    return history.findings_by_id[complete_id(name, ids)]

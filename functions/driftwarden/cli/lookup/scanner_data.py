@@ -19,6 +19,7 @@ from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.bucket import find_bucket
@@ -30,7 +31,7 @@ def require_reports_bucket(session: CommandSession) -> ReportBucket:
     Raises:
         ConfigurationError: No bucket is named and the deployment lookup failed.
     """
-    if name := session.options.get("reports_bucket"):
+    if name := session.reports_bucket:
         clients = session.clients
         with suppress(StateError):  # The key is in the bucket's region. A later request reports the error.
             clients = clients.for_region(find_bucket(clients, name).region)
@@ -43,7 +44,7 @@ def require_reports_bucket(session: CommandSession) -> ReportBucket:
 
 def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
     """Like `require_reports_bucket`, but say what is not checked and return None if there is no bucket."""
-    if session.options["reports_bucket"]:
+    if session.reports_bucket:
         return require_reports_bucket(session)
     _ = session.clients.account_id  # A wrong profile or role must raise here, not become the warning below.
     try:
@@ -78,9 +79,15 @@ def open_event_history(bucket: ReportBucket | None, clients: Clients) -> EventHi
     if bucket is None:
         return EventHistory(clients)
     fleets = WatchedStacks(bucket, None)
-    return EventHistory(
-        clients, load_marks=lambda: [m for i in fleets.inventories.values() if i for m in i.marks]
-    )
+
+    def load_marks() -> list[RegionMarks]:
+        marks: list[RegionMarks] = []
+        for inventory in fleets.inventories.values():
+            if inventory:
+                marks += inventory.marks
+        return marks
+
+    return EventHistory(clients, load_marks=load_marks)
 
 
 def add_snapshots(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.options import DriftAction
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import ConfigurationError
@@ -18,14 +19,15 @@ def switch_source(session: CommandSession, kind: SourceKind) -> CommandSession:
     Raises:
         ConfigurationError: The command writes, and the deployment's acceptances could not be located.
     """
-    bucket, owner = None, None
+    bucket = None
+    owner = None
     if kind is SourceKind.CLOUDFORMATION:
         bucket, owner = locate_control_bucket(session)
     store = open_source(
         kind,
         session.clients,
-        state_bucket=session.options["state_bucket"],
-        state_prefix=session.options["state_prefix"],
+        state_bucket=session.options.state_bucket,
+        state_prefix=session.options.state_prefix,
         control_bucket=bucket,
         control_clients=owner,
     )
@@ -35,14 +37,14 @@ def switch_source(session: CommandSession, kind: SourceKind) -> CommandSession:
 def locate_control_bucket(session: CommandSession) -> tuple[str | None, Clients]:
     """Return the bucket's name, if there is one, and the clients of the account that owns it."""
     options = session.options
-    if options["control_bucket"] or "deployment" not in options:
-        return options["control_bucket"], session.clients
+    if options.control_bucket or not session.uses_deployment:
+        return options.control_bucket, session.clients
     try:
         if deployment := session.deployment.find_optional():
             return deployment.get_output(CONTROL_OUTPUT), deployment.clients
     except ConfigurationError as error:
         problem = "The deployment's accepted values and ignore rules could not be located."
-        if options.get("accept") or options.get("revert"):
+        if session.action is not DriftAction.REPORT:
             raise ConfigurationError(f"{problem} {error} You can also pass --control-bucket.") from error
         session.out.warn(problem, *error.lines)
     return None, session.clients

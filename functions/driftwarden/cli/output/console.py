@@ -5,7 +5,6 @@ With `--json`, stdout carries only JSON and all text moves to stderr.
 
 from __future__ import annotations
 
-import io
 import logging
 import sys
 import threading
@@ -19,6 +18,7 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
+from driftwarden.cli.output.streams import LineHandler
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
@@ -54,7 +54,9 @@ class ConsoleOutput:
         self._verbose = False
         self._redactor = redactor
         self._stderr = _create_console(sys.stderr)
-        self._text_console = self._stderr if json else _create_console(sys.stdout)
+        self._text_console = self._stderr
+        if not json:
+            self._text_console = _create_console(sys.stdout)
         self._bar: Progress | None = None
         self._bar_lock = threading.RLock()
         self._warned: set[str] = set()
@@ -81,8 +83,10 @@ class ConsoleOutput:
 
     def _print_problem(self, label: str, lines: Iterable[str], style: Style) -> None:
         with self._pause_progress():
-            for number, line in enumerate(lines):
-                self._print(self._stderr, StyledLine(f"  {line}" if number else f"{label}: {line}", style))
+            prefix = f"{label}: "
+            for line in lines:
+                self._print(self._stderr, StyledLine(prefix + line, style))
+                prefix = "  "
 
     def print_preview(self, report: StackReport) -> None:
         """Print a stack's preview. If that says everything, `print_reports` omits the stack."""
@@ -147,12 +151,15 @@ class ConsoleOutput:
     @property
     def width(self) -> int:
         """Terminal width in columns, or 0 if the output is not a terminal."""
-        return self._text_console.width if self._text_console.is_terminal else 0
+        if not self._text_console.is_terminal:
+            return 0
+        return self._text_console.width
 
     def print_lines(self, lines: Iterable[StyledLine], file: Path | None = None) -> None:
         """Print styled lines of text, or write them to `file`."""
         if file is not None:
-            self.write_document((f"{self._redactor.sanitize_text(i.text)}\n".encode() for i in lines), file)
+            texts = (self._redactor.sanitize_text(line.text) for line in lines)
+            self.write_document((f"{text}\n".encode() for text in texts), file)
             return
         for line in lines:
             self._print(self._text_console, line)
@@ -164,7 +171,8 @@ class ConsoleOutput:
 
     def confirm(self, question: str) -> bool:
         """Prompt the user and return True for "y" or "yes". Raise UsageError at the end of stdin."""
-        if not (response := self.prompt(f"{question} [y/N]")):
+        response = self.prompt(f"{question} [y/N]")
+        if not response:
             raise UsageError("No confirmation received. For non-interactive use, add --yes.")
         return response.strip().lower() in {"y", "yes"}
 
@@ -175,24 +183,13 @@ class ConsoleOutput:
     def enable_debug_logging(self) -> None:
         """Print this package's log records below the WARNING level."""
         self._verbose = True
-        handler = _LineHandler(
+        handler = LineHandler(
             lambda text: self._print(self._text_console, StyledLine(f"debug: {text}", "dim"))
         )
         handler.addFilter(lambda record: record.levelno < logging.WARNING)
         logger = logging.getLogger("driftwarden")
         logger.setLevel(logging.DEBUG)
         logger.addHandler(handler)
-
-    @contextmanager
-    def redact_logged_warnings(self) -> Iterator[None]:
-        """Redact logged warnings, which Python's default handler would print verbatim."""
-        handler = _LineHandler(self.warn, logging.WARNING)
-        root = logging.getLogger()
-        root.addHandler(handler)
-        try:
-            yield
-        finally:
-            root.removeHandler(handler)
 
     @contextmanager
     def show_progress(self, description: str) -> Iterator[Callable[[int, int], None] | None]:
@@ -203,18 +200,21 @@ class ConsoleOutput:
         from driftwarden.cli.output.progress import create_progress_bar
 
         # Text stays above the bar only if the same console writes both.
-        with create_progress_bar(
-            self._text_console if self._text_console.is_terminal else self._stderr
-        ) as bar:
+        console = self._stderr
+        if self._text_console.is_terminal:
+            console = self._text_console
+        with create_progress_bar(console) as bar:
             task = bar.add_task(description, total=None)
-            self._bar = bar if sys.stdout.isatty() else None
+            if sys.stdout.isatty():
+                self._bar = bar
             try:
                 yield lambda done, total: bar.update(task, completed=done, total=total)
             finally:
                 self._bar = None
 
     def _print(self, console: Console, line: StyledLine) -> None:
-        text, style = self._redactor.sanitize_text(line.text), _STYLES[line.style]
+        text = self._redactor.sanitize_text(line.text)
+        style = _STYLES[line.style]
         if not console.is_terminal:
             # Bypass Rich, which is ten times slower for unstyled output.
             console.file.write(f"{text}\n")
@@ -223,31 +223,14 @@ class ConsoleOutput:
             console.print(Text(part, style=style), soft_wrap=True)
 
 
-class _LineHandler(logging.Handler):
-    """Logging handler that passes each record's message to a print callback."""
-
-    def __init__(self, show: Callable[[str], None], level: int = logging.NOTSET) -> None:
-        super().__init__(level)
-        self._show = show
-
-    def emit(self, record: logging.LogRecord) -> None:
-        # Without the traceback, which botocore logs when it cannot refresh credentials.
-        self._show(record.getMessage())
-
-
-def escape_unencodable_output(*streams: object) -> None:
-    """Make streams escape characters that their encoding lacks, instead of raising mid-report."""
-    for stream in streams:
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="backslashreplace")
-
-
 def _wrap_line(console: Console, text: str, margin: int) -> list[str]:
+    """Wrap a line to the terminal's width. Further lines start at column `margin`, or else are indented."""
     if cell_len(text) <= console.width:
         return [text]
     if 0 < margin < console.width // 2:
         first, *rest = _wrap_words(console, text[margin:], console.width - margin)
         return [text[:margin] + first, *(" " * margin + part for part in rest)]
+
     body = text.lstrip(" ")
     indent = " " * min(len(text) - len(body), console.width // 2)
     width = max(console.width - len(indent) - _HANGING_INDENT, 1)

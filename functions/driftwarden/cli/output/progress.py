@@ -33,4 +33,6 @@ class _RateColumn(ProgressColumn):
     """Column showing completed items per second."""
 
     def render(self, task: Task) -> Text:
-        return Text(f"{task.speed:,.0f}/s" if task.speed else "", style="progress.data.speed")
+        if not task.speed:
+            return Text("")
+        return Text(f"{task.speed:,.0f}/s", style="progress.data.speed")

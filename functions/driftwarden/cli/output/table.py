@@ -15,10 +15,25 @@ _MAX_WIDTH: Final = 60
 
 def format_table(columns: Sequence[str], rows: Sequence[Mapping[str, str]]) -> Iterator[StyledLine]:
     """Yield a header and the rows, colored by their `severity`. Columns without any value are omitted."""
-    header = {name: name.upper() for name in columns if any(row.get(name) for row in rows)}
-    cells = [header, *({name: escape_controls(row.get(name) or "-") for name in header} for row in rows)]
-    widths = {name: max(len(row[name]) for row in cells if len(row[name]) <= _MAX_WIDTH) for name in header}
+    if not rows:
+        return
+    shown = [name for name in columns if any(row.get(name) for row in rows)]
+    header = {name: name.upper() for name in shown}
+    body = []
+    for row in rows:
+        body.append({name: escape_controls(row.get(name) or "-") for name in shown})
+
+    widths = {}
+    for name in shown:
+        lengths = [len(cells[name]) for cells in (header, *body)]
+        widths[name] = max(length for length in lengths if length <= _MAX_WIDTH)
+
     styles = {level.value: style for level, style in SEVERITY_STYLES.items()}
-    for row in cells if rows else ():
-        text = "  ".join(row[name].ljust(width) for name, width in widths.items()).rstrip()
-        yield StyledLine(text, "title" if row is header else styles.get(row.get("severity", ""), ""))
+    yield StyledLine(_align(header, widths), "title")
+    for cells in body:
+        severity = cells.get("severity", "")
+        yield StyledLine(_align(cells, widths), styles.get(severity, ""))
+
+
+def _align(cells: Mapping[str, str], widths: Mapping[str, int]) -> str:
+    return "  ".join(cells[name].ljust(width) for name, width in widths.items()).rstrip()

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import io
 import json
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.explain import ExplainOptions
 from driftwarden.cli.commands.explain.stack import explain_stack
+from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, UsageError
 from driftwarden.core.model import SourceKind, StackId
@@ -60,9 +63,9 @@ def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
     )
 
 
-def _explain_without_bucket(session: Any) -> int:
+def _explain_without_bucket(session: CommandSession, options: ExplainOptions) -> int:
     """The handlers' `REPORTS_BUCKET` is also a variable of the CLI, which would then skip the deployment."""
-    return explain_stack(session.with_options(reports_bucket=None))
+    return explain_stack(session, replace(options, reports_bucket=None))
 
 
 def explain(*arguments: str) -> str:

@@ -6,10 +6,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from driftwarden.cli.commands.accept import AcceptOptions
+from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, require_reports_bucket
 from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
-from driftwarden.cli.session import FAILED, CommandSession, load_ignore_rules
+from driftwarden.cli.options import DriftAction
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import format_cli_command, format_stack_command
 from driftwarden.core.errors import (
     DeploymentNotFound,
@@ -41,8 +45,38 @@ from driftwarden.state.control import ControlStore, open_control_store
 _SUPPRESSED: Final = "it is already accepted, ignored or declared by another stack"
 
 
+def run_accept(options: AcceptOptions) -> int:
+    """Accept a finding, or withdraw its acceptance.
+
+    Returns:
+        Exit code 0, or 1 if the user declined.
+
+    Raises:
+        UsageError: There is no such finding or acceptance, or the value cannot be accepted.
+    """
+    session = create_session(options, action=DriftAction.ACCEPT)
+    require_full_id(options.finding_id)
+    reports = None
+    with suppress(DeploymentNotFound):
+        reports = require_reports_bucket(session)
+    stored = find_finding(session, reports, options.finding_id)
+
+    session = session.with_state_location(stored.state_location)
+    command = _AcceptCommand(session=session, options=options, stored=stored, reports=reports)
+    control = command.open_store()
+    _ = control.bucket  # Fail before the question, if there is no place for the acceptance.
+    if options.withdraw:
+        return command.withdraw(control)
+    return command.accept(control)
+
+
 class _ReviewedFinding(NamedTuple):
-    """A finding, with the other arguments of `build_entry` and the ARN of its stack."""
+    """A finding, with what its acceptance records.
+
+    Attributes:
+        value_hash: The keyed hash of its live value, if it has one.
+        scope: A digest of what the template declares at its path. The acceptance ends when that changes.
+    """
 
     finding: Finding
     value_hash: str
@@ -55,16 +89,21 @@ class _AcceptCommand:
     """One run of the command. The session's options locate the state that the stack's scanner reads."""
 
     session: CommandSession
-    finding_id: str
+    options: AcceptOptions
     stored: StoredFinding
     reports: ReportBucket | None
 
     def accept(self, control: ControlStore) -> int:
-        finding, value_hash, scope, stack_arn = self._load_finding() or self._read_finding()
-        reason = _SUPPRESSED if finding.suppression else find_refusal(finding, value_hash)
+        finding, value_hash, scope, stack_arn = self._get_reported_finding() or self._scan_for_finding()
+        if finding.suppression:
+            reason = _SUPPRESSED
+        else:
+            reason = find_refusal(finding, value_hash)
         if reason:
             raise UsageError(f"{format_location(finding)} cannot be accepted: {reason}.")
-        out, stack = self.session.out, self.stored.stack
+
+        out = self.session.out
+        stack = self.stored.stack
         out.print_line(f"{finding.logical_id} in stack {stack.description}")
         out.print_lines(format_change_lines(format_path(finding.path), finding.expected, finding.live))
         out.print_line(f"        {finding.severity.level}: {finding.severity.reason}")
@@ -73,32 +112,36 @@ class _AcceptCommand:
             out.print_line(
                 f"        This is the masked value that a scan found at {self.stored.tracked.since}."
             )
-        if not self.session.confirm("Accept this value? It stops alerting, and no revert undoes it."):
+        if not self.session.confirm(
+            "Accept this value? It stops alerting, and no revert undoes it.", assume_yes=self.options.yes
+        ):
             return FAILED
-        text = self.session.redactor.sanitize_text(self.session.options["reason"])
+
+        text = self.session.redactor.sanitize_text(self.options.reason)
         entry = build_entry(
             finding, value_hash, scope, accepted_by=self.session.clients.caller_arn, reason=text
         )
         control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
         out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
         out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
-        if self._scan() and self._is_open():
+        if self._run_scanner() and self._is_open():
             out.warn("The value has changed since, so the finding is still open. Review its new alert.")
-        return 0
+        return SUCCESS
 
     def withdraw(self, control: ControlStore) -> int:
-        out, stack = self.session.out, self.stored.stack
+        out = self.session.out
+        stack = self.stored.stack
         document = control.load_acceptances(stack.ref)
         logical_id, entry = self._find_entry(document)
         out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")
         out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
         question = "Withdraw this acceptance? The finding alerts again, and can be reverted."
-        if not self.session.confirm(question):
+        if not self.session.confirm(question, assume_yes=self.options.yes):
             return FAILED
         control.remove_acceptance(stack.ref, document.stack_arn, logical_id, entry.path)
         out.print_line("✓ Withdrawn.")
-        self._scan()
-        return 0
+        self._run_scanner()
+        return SUCCESS
 
     def open_store(self) -> ControlStore:
         """Return the store of the stack's acceptances. The control bucket has those of every account."""
@@ -108,37 +151,56 @@ class _AcceptCommand:
         name, owner = locate_control_bucket(self.session)
         return open_control_store(owner, name, stack.account)
 
-    def _load_finding(self) -> _ReviewedFinding | None:
+    def _get_reported_finding(self) -> _ReviewedFinding | None:
         """Return the finding as the last scan reported it, because a responder cannot read resources."""
-        tracked, finding, report = self.stored.tracked, self.stored.finding, self.stored.report
-        if not (tracked and (tracked.is_open or (finding and finding.suppression))):
+        tracked = self.stored.tracked
+        finding = self.stored.finding
+        report = self.stored.report
+        if tracked is None:
             return None
-        scope = tracked.expectation.acceptance_scope if tracked.expectation else ""
-        if not (
-            scope and finding and has_redacted_value(tracked.digest, finding) and report and report.state
-        ):
-            command = self._format_command("scan", self.stored.stack.name)
-            raise UsageError(f"The last report lacks what an acceptance needs. Run `{command}` first.")
+        is_suppressed = finding is not None and bool(finding.suppression)
+        if not (tracked.is_open or is_suppressed):
+            return None
+
+        scope = ""
+        if tracked.expectation:
+            scope = tracked.expectation.acceptance_scope
+        if not (finding and report and report.state):
+            raise self._build_outdated_report_error()
+        if not (scope and has_redacted_value(tracked.digest, finding)):
+            raise self._build_outdated_report_error()
         if finding.is_masked and self._has_unsent_change(tracked):
             raise UsageError(
                 f"The masked value changed again at {tracked.since}, and no alert has said so yet. "
                 "Nothing was accepted. Wait for that alert, and review it."
             )
-        value_hash = tracked.observation.hash if tracked.observation else ""
+        value_hash = ""
+        if tracked.observation:
+            value_hash = tracked.observation.hash
         return _ReviewedFinding(finding, value_hash, scope, report.state.stack_arn)
 
     def _describe_author(self) -> str:
         tracked = self.stored.tracked
         if tracked and tracked.is_open:
             return escape_controls(tracked.author_description)
-        return f"not looked up yet; run `{self._format_command('explain', self.finding_id)}`"
+        return f"not looked up yet; run `{self._format_command('explain', self.options.finding_id)}`"
 
     def _has_unsent_change(self, tracked: TrackedFinding) -> bool:
-        history, revisions = self.stored.history, tracked.revisions
-        sent = history.sent.alerts.get(revisions.id) if history else None
-        return bool(sent and (sent.revision < revisions.number or revisions.pending_since))
+        """Return whether the finding has changed since its last alert."""
+        history = self.stored.history
+        if history is None:
+            return False
+        revisions = tracked.revisions
+        sent = history.sent.alerts.get(revisions.id)
+        if sent is None:
+            return False
+        return sent.revision < revisions.number or bool(revisions.pending_since)
 
-    def _read_finding(self) -> _ReviewedFinding:
+    def _build_outdated_report_error(self) -> UsageError:
+        command = self._format_command("scan", self.stored.stack.name)
+        return UsageError(f"The last report lacks what an acceptance needs. Run `{command}` first.")
+
+    def _scan_for_finding(self) -> _ReviewedFinding:
         """Scan the stack with the caller's credentials, for a finding that no scanner has reported."""
         source = self._open_source()
         settings = ScanSettings(undeclared="drift", strict=True, ignore=load_ignore_rules(source))
@@ -148,25 +210,28 @@ class _AcceptCommand:
             raise UsageError(f"No scanner reports this finding as open. {error}") from error
         settings = add_snapshots(source, settings, self.reports)
         (report,) = scan_stacks([state], source.clients, settings=settings, redactor=source.redactor)
-        (finding,) = select_findings([self.finding_id], report.findings)
+        (finding,) = select_findings([self.options.finding_id], report.findings)
         scope = digest_scope(state.records[finding.logical_id], finding.path)
         return _ReviewedFinding(finding, finding.value_hash, scope, state.origin.stack_arn)
 
     def _is_open(self) -> bool:
-        history = load_history(self.reports, self.stored.stack).record if self.reports else None
-        return bool(history and self.finding_id in map(history.get_id, history.open_findings))
+        if self.reports is None:
+            return False
+        history = load_history(self.reports, self.stored.stack).record
+        return any(history.get_id(finding) == self.options.finding_id for finding in history.open_findings)
 
     def _find_entry(self, document: AcceptanceDocument) -> tuple[str, AcceptanceEntry]:
-        """Return the finding's acceptance. One of release 0.4.0 can be at a shorter path."""
-        stack, tracked = self.stored.stack, self.stored.tracked
+        """Return the finding's acceptance. It can be at a shorter path, such as that of a whole list."""
+        stack = self.stored.stack
+        tracked = self.stored.tracked
         for logical_id, entries in document.resources.items():
             for entry in entries:
                 own_id = compute_finding_id(stack, logical_id, format_path(entry.path))
-                if own_id == self.finding_id or (
-                    tracked
-                    and tracked.logical_id == logical_id
-                    and is_within(parse_path(tracked.path), [entry.path])
-                ):
+                if own_id == self.options.finding_id:
+                    return logical_id, entry
+                if tracked is None or tracked.logical_id != logical_id:
+                    continue
+                if is_within(parse_path(tracked.path), [entry.path]):
                     return logical_id, entry
         status = self._format_command("status", stack.name, "--all")
         raise UsageError(f"This finding is not accepted. `{status}` lists the accepted ones.")
@@ -177,7 +242,7 @@ class _AcceptCommand:
             raise UsageError(f"The stack is in account {stack.account}. Add --role-arn with a role there.")
         return switch_source(self.session, stack.source)
 
-    def _scan(self) -> bool:
+    def _run_scanner(self) -> bool:
         """Update the finding history now, and return whether that worked. A fleet might wait a day."""
         try:
             deployment = self.session.deployment.find()
@@ -194,24 +259,3 @@ class _AcceptCommand:
 
     def _format_command(self, *arguments: str) -> str:
         return format_cli_command(self.session.deployment.name, *arguments)
-
-
-def run_accept(session: CommandSession) -> int:
-    """Accept the finding of the option `finding_id`, or withdraw its acceptance.
-
-    Returns:
-        Exit code 0, or 1 if the user declined.
-
-    Raises:
-        UsageError: There is no such finding or acceptance, or the value cannot be accepted.
-    """
-    finding_id, reports = session.options["finding_id"], None
-    require_full_id(finding_id)
-    with suppress(DeploymentNotFound):
-        reports = require_reports_bucket(session)
-    stored = find_finding(session, reports, finding_id)
-    session = session.with_options(**stored.state_options, accept=True)
-    command = _AcceptCommand(session=session, finding_id=finding_id, stored=stored, reports=reports)
-    control = command.open_store()
-    _ = control.bucket  # Fail before the question, if there is no place for the acceptance.
-    return (command.withdraw if session.options["withdraw"] else command.accept)(control)

@@ -1,1 +1,46 @@
-"""The `doctor` command."""
+"""The `doctor` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import DeploymentOptions, deployment_options, pass_options
+
+
+@dataclass(frozen=True, kw_only=True)
+class DoctorOptions(DeploymentOptions):
+    """The arguments and options of `doctor`."""
+
+    send_test: bool
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "doctor": "Check the deployment named Driftwarden",
+        "doctor --send-test": "Also send a test message to each topic",
+        "doctor --deployment Staging --json": "Check another one from a script",
+    },
+    exit_statuses={
+        0: "No check failed. Warnings and drift are not failures.",
+        1: "A check failed, or an error.",
+    },
+)
+@click.option(
+    "--send-test",
+    is_flag=True,
+    help="Also publish a test message to each topic, including the pager's. You need sns:Publish.",
+)
+@deployment_options
+@pass_options(DoctorOptions)
+def doctor(options: DoctorOptions) -> int:
+    """Check that a deployment scans and can send alerts.
+
+    It changes nothing. Each warning or failure is followed by its fix.
+    """
+    from driftwarden.cli.commands.doctor.run import run_doctor
+
+    return run_doctor(options)

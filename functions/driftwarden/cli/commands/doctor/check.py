@@ -32,4 +32,6 @@ def catch_errors(name: str, checks: Iterator[Check]) -> Iterator[Check]:
 def build_failure(name: str, error: str) -> Check:
     """Build a failed check from an error message, using its last sentence as the fix."""
     message, _, fix = error.rpartition(". ")
-    return Check("fail", name, f"{message}." if message else error, fix if message else "Correct this error.")
+    if not message:
+        return Check("fail", name, error, "Correct this error.")
+    return Check("fail", name, f"{message}.", fix)

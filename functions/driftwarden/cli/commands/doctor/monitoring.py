@@ -46,7 +46,8 @@ def check_monitoring(deployment: Deployment) -> Iterator[Check]:
     yield from catch_errors("schedules", _check_schedules(deployment))
     yield from catch_errors("concurrency", _check_concurrency(deployment, resources["AWS::Lambda::Function"]))
     yield from catch_errors("alarms", _check_alarms(deployment, resources["AWS::CloudWatch::Alarm"]))
-    topics, declared = resources["AWS::SNS::Topic"], len(resources["AWS::SNS::Subscription"])
+    topics = resources["AWS::SNS::Topic"]
+    declared = len(resources["AWS::SNS::Subscription"])
     yield from catch_errors("subscriptions", _check_subscriptions(deployment, topics, declared))
 
 
@@ -57,9 +58,18 @@ def label_own_topics(deployment: Deployment, topics: Sequence[str]) -> dict[str,
         deployment: Supplies the outputs that name the topics.
         topics: ARNs of all topics in its stacks. In a user's own CDK app, some belong to the application.
     """
-    outputs, prefix = deployment.main.outputs, get_owner_topic_prefix(deployment.main.name)
+    outputs = deployment.main.outputs
+    prefix = get_owner_topic_prefix(deployment.main.name)
     labels = {outputs[key]: label for key, label in _LABEL_BY_OUTPUT.items() if key in outputs}
-    return labels | {arn: name for arn in topics if (name := arn.rpartition(":")[2]).startswith(prefix)}
+    for arn in topics:
+        name = _get_topic_name(arn)
+        if name.startswith(prefix):
+            labels[arn] = name
+    return labels
+
+
+def _get_topic_name(arn: str) -> str:
+    return arn.rsplit(":", maxsplit=1)[-1]
 
 
 def _check_schedules(deployment: Deployment) -> Iterator[Check]:
@@ -95,12 +105,11 @@ def _check_concurrency(deployment: Deployment, functions: Sequence[str]) -> Iter
 def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Check]:
     topic = deployment.get_output(ALARMS_OUTPUT)
     paginator = deployment.clients.get_paginator("cloudwatch", "describe_alarms")
-    alarms = {
-        alarm["AlarmName"]: alarm
-        for start in range(0, len(names), _MAX_ALARM_NAMES)
-        for page in paginator.paginate(AlarmNames=names[start : start + _MAX_ALARM_NAMES])
-        for alarm in page["MetricAlarms"]
-    }
+    alarms = {}
+    for start in range(0, len(names), _MAX_ALARM_NAMES):
+        for page in paginator.paginate(AlarmNames=names[start : start + _MAX_ALARM_NAMES]):
+            alarms.update({alarm["AlarmName"]: alarm for alarm in page["MetricAlarms"]})
+
     missing = [name for name in names if name not in alarms]
     muted = [
         name
@@ -109,11 +118,10 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
     ]
     if missing:
         # An ordinary deployment does not create a deleted resource again.
-        fix = (
-            "Restore them with `make deploy ARGS=--revert-drift`."
-            if deployment.main.installation is Installation.CONFIG_FILE
-            else f"Restore them with a change set of {deployment.main.name} in the REVERT_DRIFT mode."
-        )
+        if deployment.main.installation is Installation.CONFIG_FILE:
+            fix = "Restore them with `make deploy ARGS=--revert-drift`."
+        else:
+            fix = f"Restore them with a change set of {deployment.main.name} in the REVERT_DRIFT mode."
         yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
     if muted:
         fix = f"Enable their actions, and make them notify {topic}."
@@ -123,35 +131,56 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
 
 
 def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared: int) -> Iterator[Check]:
-    outputs, alerts = deployment.main.outputs, deployment.get_output(ALERTS_OUTPUT)
+    """Check each topic's subscribers. `declared` is the number of subscriptions in the templates."""
+    deployment.get_output(ALERTS_OUTPUT)  # Fails this check if there is no alerts topic.
     subscriptions = {topic: list(iter_subscriptions(deployment.clients, topic)) for topic in topics}
-    has_chat = any(map(is_confirmed, subscriptions.get(outputs.get(CHAT_OUTPUT, ""), ())))
-    alarms = outputs.get(ALARMS_OUTPUT, "")
+    chat_topic = deployment.main.outputs.get(CHAT_OUTPUT, "")
+    has_chat = any(is_confirmed(entry) for entry in subscriptions.get(chat_topic, ()))
+
     labels = label_own_topics(deployment, topics)
     for topic, entries in subscriptions.items():
-        topic_name = topic.rpartition(":")[2]
-        name = f"subscriptions to {labels.get(topic, topic_name)}"
-        has_alerts = topic == alerts or topic_name.startswith(get_owner_topic_prefix(deployment.main.name))
+        name = f"subscriptions to {labels.get(topic, _get_topic_name(topic))}"
         if pending := [entry for entry in entries if not is_confirmed(entry)]:
             message = f"Not confirmed: {', '.join(map(_describe_endpoint, pending))}."
             yield Check("fail", name, message, "Open the confirmation link that SNS sent.")
-        elif not entries and topic == outputs.get(CHAT_OUTPUT) and deployment.main.is_template:
-            yield Check("ok", name, "No chat channel is connected.")
-        elif not entries and topic == outputs.get(URGENT_OUTPUT):
-            yield Check("ok", name, "No pager is connected.")
         elif not entries:
-            is_needed = (has_alerts and not has_chat) or topic == alarms
-            setting = {alerts: "alert_subscriptions", alarms: "alarm_subscriptions"}.get(topic)
-            advice = setting and deployment.main.installation.advise(f"set {setting}")
-            fix = f"Subscribe to {topic}{f', or {advice}' if advice else ''}."
-            yield Check("fail" if is_needed else "warn", name, "No subscriber.", fix)
+            yield _check_unsubscribed_topic(deployment, name, topic, has_chat=has_chat)
         elif topic in labels:
             yield _check_filters(deployment, name, entries)
         else:
             yield Check("ok", name, f"{len(entries)} confirmed.")
-    if (lost := declared - sum(map(len, subscriptions.values()))) > 0:
-        message = f"{lost} configured subscription(s) expired unconfirmed or were cancelled."
+
+    existing = sum(len(entries) for entries in subscriptions.values())
+    if existing < declared:
+        message = f"{declared - existing} configured subscription(s) expired unconfirmed or were cancelled."
         yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
+
+
+def _check_unsubscribed_topic(deployment: Deployment, name: str, topic: str, *, has_chat: bool) -> Check:
+    """A topic without subscribers fails if an alarm or an alert would reach nobody."""
+    stack = deployment.main
+    if topic == stack.outputs.get(CHAT_OUTPUT) and stack.is_template:
+        return Check("ok", name, "No chat channel is connected.")
+    if topic == stack.outputs.get(URGENT_OUTPUT):
+        return Check("ok", name, "No pager is connected.")
+
+    if topic == stack.outputs.get(ALARMS_OUTPUT):
+        is_needed = True
+        advice = stack.installation.advise("set alarm_subscriptions")
+    elif topic == stack.outputs.get(ALERTS_OUTPUT):
+        is_needed = not has_chat
+        advice = stack.installation.advise("set alert_subscriptions")
+    else:
+        is_owner_topic = _get_topic_name(topic).startswith(get_owner_topic_prefix(stack.name))
+        is_needed = is_owner_topic and not has_chat
+        advice = ""
+
+    fix = f"Subscribe to {topic}."
+    if advice:
+        fix = f"Subscribe to {topic}, or {advice}."
+    if is_needed:
+        return Check("fail", name, "No subscriber.", fix)
+    return Check("warn", name, "No subscriber.", fix)
 
 
 def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Mapping[str, str]]) -> Check:
@@ -164,12 +193,11 @@ def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Ma
     filtered = []
     for entry in subscriptions:
         try:
-            settings = client.get_subscription_attributes(SubscriptionArn=entry["SubscriptionArn"])[
-                "Attributes"
-            ]
+            response = client.get_subscription_attributes(SubscriptionArn=entry["SubscriptionArn"])
         except AWS_ERRORS as error:
             message = f"Could not read the filter of {_describe_endpoint(entry)} ({format_aws_error(error)})."
             return Check("warn", name, message, "Check in the SNS console that it has no filter policy.")
+        settings = response["Attributes"]
         has_policy = json.loads(settings.get("FilterPolicy") or "{}")
         if has_policy and settings.get("FilterPolicyScope") != "MessageBody":
             filtered.append(_describe_endpoint(entry))

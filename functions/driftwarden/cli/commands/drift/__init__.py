@@ -1,1 +1,183 @@
-"""The `drift` command."""
+"""The `drift` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final, Literal
+
+import click
+
+from driftwarden.cli.help import SectionedCommand
+from driftwarden.cli.options import (
+    DriftAction,
+    FormatOptions,
+    ScannerDataOptions,
+    connection_options,
+    deployment_option,
+    fail_on_option,
+    ignore_file_option,
+    json_option,
+    output_option,
+    pass_options,
+    reports_option,
+    stack_regions_option,
+)
+from driftwarden.core.errors import UsageError
+from driftwarden.core.model import SeverityLevel
+from driftwarden.reports.formats import FORMATS
+
+_OUTPUT_FORMATS: Final = ("text", "json", *FORMATS)
+
+
+def _parse_expiry(context: click.Context, parameter: click.Parameter, value: datetime | None) -> str:
+    """Return the day as YYYY-MM-DD, or "" if the acceptance does not expire."""
+    if value is None:
+        return ""
+    if value.date() < datetime.now(UTC).date():
+        raise click.BadParameter("the date is in the past.")
+    return value.date().isoformat()
+
+
+@dataclass(frozen=True, kw_only=True)
+class DriftOptions(ScannerDataOptions, FormatOptions):
+    """The arguments and options of `drift`."""
+
+    stacks: tuple[str, ...]
+    all_stacks: bool
+    regions: tuple[str, ...]
+    only: tuple[str, ...]
+
+    undeclared: Literal["report", "drift", "ignore"] | None
+    strict: bool
+    ignore_file: Path | None
+    fail_on: SeverityLevel | None
+    output_file: Path | None
+
+    accept: bool
+    reason: str
+    expires: str
+    revert: bool
+    remove_undeclared: bool
+    dry_run: bool
+    concurrency: int
+    yes: bool
+
+    def __post_init__(self) -> None:
+        if self.accept and self.revert:
+            raise UsageError("--accept and --revert are mutually exclusive.")
+        if self.remove_undeclared and not self.revert:
+            raise UsageError("--remove-undeclared requires --revert.")
+        if (self.reason or self.expires) and not self.accept:
+            raise UsageError("--reason and --expires require --accept.")
+        if self.remediates and (self.fail_on or self.output_format or self.output_file):
+            raise UsageError("--fail-on, --format and --output cannot be combined with --accept or --revert.")
+
+    @property
+    def remediates(self) -> bool:
+        """Whether the drift is accepted or reverted, and not only reported."""
+        return self.accept or self.revert
+
+    @property
+    def action(self) -> DriftAction:
+        if self.accept:
+            return DriftAction.ACCEPT
+        if self.revert:
+            return DriftAction.REVERT
+        return DriftAction.REPORT
+
+
+@click.command(
+    cls=SectionedCommand,
+    examples={
+        "drift 'Shop-*' Billing": "Scan some stacks",
+        "drift --all --stack-region all": "Scan all stacks in all regions",
+        "drift --all --format sarif -o drift.sarif --fail-on high": "Fail a CI job on high or critical drift",
+        "drift Shop --revert --only Orders:Tags --dry-run": "Preview the revert of one property",
+        "drift Shop --revert --remove-undeclared": "Revert a stack, and remove what was added to it",
+    },
+    exit_statuses={
+        0: "No drift. With --accept or --revert: success.",
+        1: "Drift, or an error. With --accept or --revert: an error.",
+        2: "Something could not be compared. With --revert: drift remains.",
+    },
+)
+@click.argument("stacks", nargs=-1, metavar="[STACK|ID]...")
+@click.option("--all", "all_stacks", is_flag=True, help="Scan all stacks.")
+@stack_regions_option
+@json_option
+@click.option(
+    "--undeclared",
+    type=click.Choice(["report", "drift", "ignore"]),
+    help="Whether undeclared values and additions are only reported, count as drift, or are left out. "
+    "Default: drift. For cdkd without --strict: report.",
+)
+@click.option(
+    "--strict",
+    is_flag=True,
+    help="Scan cdkd stacks like CloudFormation stacks: use the snapshot, and count every finding as drift.",
+)
+@deployment_option
+@ignore_file_option
+@click.option(
+    "--only",
+    multiple=True,
+    metavar="ID|RESOURCE[:PATH]",
+    help="Scan, accept or revert only this finding, resource or property; may be repeated. RESOURCE is a "
+    "logical id or a construct path.",
+)
+@click.option(
+    "--format",
+    "output_format",
+    type=click.Choice(_OUTPUT_FORMATS),
+    metavar="NAME",
+    help=f"Output format: {', '.join(_OUTPUT_FORMATS)}.",
+)
+@output_option
+@fail_on_option
+@reports_option
+@click.option(
+    "--accept", is_flag=True, help="Accept the live values as correct. The template stays as it is."
+)
+@click.option(
+    "--reason", default="", help="With --accept: why the values are correct. Reports and alerts show it."
+)
+@click.option(
+    "--expires",
+    type=click.DateTime(["%Y-%m-%d"]),
+    metavar="YYYY-MM-DD",
+    callback=_parse_expiry,
+    help="With --accept: the last day (UTC) on which the values are accepted.",
+)
+@click.option("--revert", is_flag=True, help="Set the live values back to the expected values.")
+@click.option(
+    "--remove-undeclared",
+    is_flag=True,
+    help="With --revert: also remove undeclared values and additions.",
+)
+@click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan.")
+@click.option(
+    "--concurrency",
+    type=click.IntRange(min=1),
+    default=4,
+    show_default=True,
+    metavar="N",
+    help="With --revert: how many resources to update at once.",
+)
+@click.option("-y", "--yes", is_flag=True, help="With --accept or --revert: skip confirmation.")
+@connection_options
+@pass_options(DriftOptions)
+def drift(options: DriftOptions) -> int:
+    """Scan stacks from this computer, and print their drift.
+
+    Name stacks, patterns such as 'Shop-*', CDK construct paths or finding ids. You can omit the name if there
+    is only one stack. Nothing is changed unless you add --revert or --accept. Both print a plan and ask
+    first.
+
+    In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
+    stack, only changed values, deleted resources and critical findings do, unless you add --strict.
+    """
+    from driftwarden.cli.commands.drift.run import run_drift
+
+    return run_drift(options)

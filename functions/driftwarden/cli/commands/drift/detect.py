@@ -10,13 +10,11 @@ from datetime import UTC, datetime
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.scan_many import SourceStacks, scan_sources
-from driftwarden.cli.session import (
-    FAILED,
-    CommandSession,
-    warn_about_stack,
-    warn_unmatched_paths,
-)
+from driftwarden.cli.exit_codes import FAILED
+from driftwarden.cli.lookup.selectors import warn_unmatched_paths
+from driftwarden.cli.session import CommandSession, warn_about_stack
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code, is_fully_compared
 from driftwarden.core.findings import StackReport
@@ -44,33 +42,44 @@ class _Totals:
     def add(self, report: StackReport) -> None:
         levels = [finding.severity.level for finding in report.findings if not finding.suppression]
         self.stacks += 1
-        self.stacks_with_findings += bool(levels)
-        self.uncompared += not all(
-            r.outcome is Outcome.SKIPPED or is_fully_compared(r) for r in report.resources
-        )
+        if levels:
+            self.stacks_with_findings += 1
+        resources = [resource for resource in report.resources if resource.outcome is not Outcome.SKIPPED]
+        if not all(map(is_fully_compared, resources)):
+            self.uncompared += 1
         self.levels.update(levels)
 
     def format(self, unlisted: int) -> str:
         """Return the line. `unlisted` is the number of sources and regions that could not be listed."""
-        levels = f" ({format_levels(self.levels.elements())})" if self.levels else ""
+        levels = ""
+        if self.levels:
+            levels = f" ({format_levels(self.levels.elements())})"
         stacks = f"{self.stacks_with_findings:,} of {format_count(self.stacks, 'stack')}"
         parts = [f"Total: {format_count(self.levels.total(), 'finding')}{levels} in {stacks}"]
-        parts += [f"{format_count(self.uncompared, 'stack')} not fully compared"] if self.uncompared else []
-        parts += [f"{format_count(unlisted, 'source')} of stacks not readable"] if unlisted else []
+        if self.uncompared:
+            parts.append(f"{format_count(self.uncompared, 'stack')} not fully compared")
+        if unlisted:
+            parts.append(f"{format_count(unlisted, 'source')} of stacks not readable")
         return "; ".join(parts)
 
 
 def scan_and_report(
-    session: CommandSession, sources: Sequence[SourceStacks], unreadable: Sequence[StackReport] = ()
+    session: CommandSession,
+    options: DriftOptions,
+    sources: Sequence[SourceStacks],
+    unreadable: Sequence[StackReport],
 ) -> int:
     """Scan stacks, stream their reports in order and return the exit code.
 
     A stack with unreadable state is reported as not compared and fails the run; the others are still scanned.
     `unreadable` has a report for each source that could not be listed, which makes the run incomplete.
     """
-    options, rule_usage, totals = session.options, RuleUsage(), _Totals()
+    rule_usage = RuleUsage()
+    totals = _Totals()
     exit_codes: set[int] = set()
-    only = sources[0].settings.only if sources else SELECT_ALL
+    only = SELECT_ALL
+    if sources:
+        only = sources[0].settings.only
 
     def record_reports(reports: Iterable[StackReport]) -> Iterator[StackReport]:
         for report in reports:
@@ -78,10 +87,13 @@ def scan_and_report(
             if report not in unreadable:
                 totals.add(report)
             # The text report includes its warnings; any other output would hide them from the user.
-            if session.out.json or options["output_file"]:
+            if session.out.json or options.output_file:
                 warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
             has_failed = report.origin is None and report not in unreadable
-            exit_codes.add(FAILED if has_failed else compute_exit_code([report], options["fail_on"]))
+            if has_failed:
+                exit_codes.add(FAILED)
+            else:
+                exit_codes.add(compute_exit_code([report], options.fail_on))
             yield report
 
     tracked = [
@@ -90,28 +102,37 @@ def scan_and_report(
         if source.refs
     ]
     with session.out.show_progress("reading") as progress:
-        reports = scan_sources(tracked, progress, _select_preview(session, tracked))
-        _write_reports(session, record_reports(chain(reports, unreadable)))
-    # Other stacks share the file in a bucket. A local file is one that the user is trying.
-    lists_unused_rules = (options["every"] or options["ignore_file"]) and not options["only"]
-    for warning in rule_usage.list_unused_warnings() if lists_unused_rules else ():
-        session.out.warn(warning)
-    if options["every"]:
+        reports = scan_sources(tracked, progress, _select_preview(session, options, tracked))
+        _write_reports(session, options, record_reports(chain(reports, unreadable)))
+
+    _warn_about_unused_rules(session, options, rule_usage)
+    if options.all_stacks:
         session.out.print_line(totals.format(len(unreadable)))
     return combine_exit_codes(*exit_codes)
 
 
-def _select_preview(session: CommandSession, sources: Sequence[SourceStacks]) -> PreviewCallback | None:
+def _warn_about_unused_rules(session: CommandSession, options: DriftOptions, usage: RuleUsage) -> None:
+    if options.only:
+        return
+    # A stored rule may be for a stack that was not scanned. A local file is one that the user is trying.
+    if options.all_stacks or options.ignore_file:
+        for warning in usage.list_unused_warnings():
+            session.out.warn(warning)
+
+
+def _select_preview(
+    session: CommandSession, options: DriftOptions, sources: Sequence[SourceStacks]
+) -> PreviewCallback | None:
     """Return the function that prints each stack when it is done. Documents and single stacks have none."""
-    options = session.options
-    is_document = session.out.json or options["output_file"] or options["output_format"] in FORMATS
+    is_document = session.out.json or options.output_file or options.selected_format in FORMATS
     if is_document or sum(len(source.refs) for source in sources) == 1:
         return None
     return session.out.print_preview
 
 
-def _write_reports(session: CommandSession, reports: Iterable[StackReport]) -> None:
-    output_format, file = session.options["output_format"], session.options["output_file"]
+def _write_reports(session: CommandSession, options: DriftOptions, reports: Iterable[StackReport]) -> None:
+    output_format = options.selected_format
+    file = options.output_file
     if output_format not in FORMATS:
         session.out.print_reports(reports, file)
         return
@@ -120,14 +141,17 @@ def _write_reports(session: CommandSession, reports: Iterable[StackReport]) -> N
     from driftwarden.reports.builder import build_scan_report
     from driftwarden.reports.document import ScanMetadata
 
-    started, bucket = datetime.now(UTC), None
+    started = datetime.now(UTC)
+    bucket = None
     if output_format == "html":  # The page offers the approval gate of a stack's scanner.
         with suppress(ConfigurationError):
             bucket = require_reports_bucket(session)
 
     def build(report: StackReport) -> ScanReport:
         stack = StackId.from_ref(report.ref, session.clients.account_id)
-        scanner = find_scanner(bucket, stack) if bucket and report.findings else None
+        scanner = None
+        if bucket and report.findings:
+            scanner = find_scanner(bucket, stack)
         scan = ScanMetadata(scan_id="", account=stack.account, started=started, scanner=scanner)
         return build_scan_report(report, scan=scan, finished=datetime.now(UTC), redactor=session.redactor)
 

@@ -2,41 +2,46 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import cache
-from itertools import filterfalse
+from functools import cached_property
 
 from driftwarden.aws.error_codes import mentions_denial
+from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.detect import scan_and_report
 from driftwarden.cli.commands.drift.scan_many import SourceStacks
 from driftwarden.cli.help import format_current_command
-from driftwarden.cli.lookup.stacks import SOURCE_NAMES, StackSearch, identifies_stack
-from driftwarden.cli.session import (
-    CommandSession,
-    build_unreadable_report,
-    load_ignore_rules,
-    scan_for_findings,
-)
-from driftwarden.core.construct_paths import find_selector, is_construct_path
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
+from driftwarden.cli.lookup.selectors import parse_selectors
+from driftwarden.cli.lookup.source_search import SOURCE_NAMES
+from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
+from driftwarden.cli.lookup.states import build_unreadable_report
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.findings import StackReport, UndeclaredMode
 from driftwarden.core.formatting.names import format_stack_name
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.rules.ignore_rules import IgnoreRule
-from driftwarden.core.selector import ResourceSelector
-from driftwarden.reports.display import format_location
-from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.stack import ScanSettings
 
 
-def run_drift(session: CommandSession) -> int:
+def run_drift(options: DriftOptions) -> int:
     """Run `drift` with its parsed arguments and options, and return the exit code."""
+    session = create_session(
+        options,
+        prints_document=options.selected_format != "text",
+        regions=options.regions,
+        ignore_file=options.ignore_file,
+        action=options.action,
+        trusts_absence=not options.remediates,
+    )
     try:
-        return _select_and_run(session)
+        return _select_and_run(session, options)
     except StateError as error:
-        if not (session.options["revert"] and mentions_denial(str(error))):
+        if not (options.revert and mentions_denial(str(error))):
             raise
         raise StateError(
             f"{error} A revert with your own permissions needs read and write access to the stack's "
@@ -44,90 +49,118 @@ def run_drift(session: CommandSession) -> int:
         ) from error
 
 
-def _select_and_run(session: CommandSession) -> int:
-    options, build_settings = session.options, _create_settings_builder(session)
-    names, only = options["stacks"], options["only"]
-    search = StackSearch(session, [*names, *only])
+def _select_and_run(session: CommandSession, options: DriftOptions) -> int:
     # An id selects only its finding, also if it is written without --only.
-    names, only = list(filterfalse(is_finding_id, names)), [*filter(is_finding_id, names), *only]
+    names = [name for name in options.stacks if not is_finding_id(name)]
+    ids = [name for name in options.stacks if is_finding_id(name)]
+    only = [*ids, *options.only]
+
+    settings_builder = _SettingsBuilder(session, options)
+    search = StackSearch(session, [*names, *only])
     with ThreadPoolExecutor(1) as pool:
         # If the source is known, its ignore rules load while the stacks are listed.
-        loading = pool.submit(build_settings, session) if search.is_limited_to_cdkd else None
-        if targets := list(filter(identifies_stack, only)):
-            refs = [search.find_owner(targets, names)]
-            search.failures.clear()
-        else:
-            refs = search.select(names, all_stacks=options["every"])
-    search.print_coverage(refs)
-    direction = next((name for name in ("accept", "revert") if options[name]), "")
-    if direction and (regions := search.other_regions):
-        commands = " or ".join(f"`{format_current_command('--stack-region', region)}`" for region in regions)
-        raise UsageError(
-            f"Nothing was changed, because a stack is not in {session.clients.region}. Run {commands}."
-        )
-    if direction or only:
-        search.require_one_source(refs, f"--{direction or 'only'}")
+        early_settings = None
+        if search.sources.is_limited_to_cdkd:
+            early_settings = pool.submit(settings_builder.build, session)
+        refs = _select_stacks(search, names, only, all_stacks=options.all_stacks)
+
+    search.sources.print_coverage(refs)
+    if options.remediates:
+        _refuse_other_regions(session, search.sources.other_regions)
+        search.sources.require_one_source(refs, f"--{options.action}")
+    elif only:
+        search.sources.require_one_source(refs, "--only")
+
     groups = []
-    for kind in dict.fromkeys(ref.source for ref in refs):
+    for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
         source = search.open_session(kind)
-        settings = loading.result() if loading else build_settings(source)
+        if early_settings:
+            settings = early_settings.result()
+        else:
+            settings = settings_builder.build(source)
         settings = replace(settings, only=parse_selectors(source, refs[0], only, settings))
-        own = [ref for ref in refs if ref.source is kind]
-        groups.append(SourceStacks(session=source, refs=own, settings=settings))
-    if direction:
+        groups.append(SourceStacks(session=source, refs=source_refs, settings=settings))
+
+    if options.remediates:
+        # Imported here, because a plain scan does not need the code that writes.
         from driftwarden.cli.commands.drift.remediate import remediate_stacks
 
-        return remediate_stacks(groups[0].session, groups[0].refs, groups[0].settings)
-    for ref in {replace(r, source=SourceKind.CDKD) for r in refs if r.source != SourceKind.CDKD} & set(refs):
-        session.out.warn(f"{format_stack_name(ref)} is reported twice, because both sources have that stack.")
-    unreadable = [
-        build_unreadable_report(StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind), reason, session)
-        for (kind, region), reason in search.failures.items()
-    ]
-    return scan_and_report(session, groups, unreadable)
+        (group,) = groups
+        return remediate_stacks(group.session, options, group.refs, group.settings)
+
+    _warn_about_duplicates(session, refs)
+    return scan_and_report(session, options, groups, _report_unreadable_sources(session, search))
 
 
-def _create_settings_builder(session: CommandSession) -> Callable[[CommandSession], ScanSettings]:
-    """Return a function that builds the scan settings of a source. The deployment is looked up once."""
-    options = session.options
+def _select_stacks(
+    search: StackSearch, names: Sequence[str], only: Sequence[str], *, all_stacks: bool
+) -> list[StackRef]:
+    targets = [target for target in only if identifies_stack(target)]
+    if not targets:
+        return search.select(names, all_stacks=all_stacks)
+    owner = search.find_owner(targets, names)
+    search.sources.failures.clear()  # The stack was found, so no other source or region matters.
+    return [owner]
 
-    @cache
-    def load_snapshots() -> ScanSettings:
-        from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
 
-        return add_snapshots(session, ScanSettings(), find_reports_bucket(session))
+def _refuse_other_regions(session: CommandSession, regions: Sequence[str]) -> None:
+    """Refuse to change a stack in a region that the user did not select."""
+    if not regions:
+        return
+    commands = " or ".join(f"`{format_current_command('--stack-region', region)}`" for region in regions)
+    raise UsageError(
+        f"Nothing was changed, because a stack is not in {session.clients.region}. Run {commands}."
+    )
 
-    def build(source: CommandSession) -> ScanSettings:
+
+def _warn_about_duplicates(session: CommandSession, refs: Sequence[StackRef]) -> None:
+    selected = set(refs)
+    for ref in refs:
+        if ref.source is SourceKind.CDKD and replace(ref, source=SourceKind.CLOUDFORMATION) in selected:
+            name = format_stack_name(ref)
+            session.out.warn(f"{name} is reported twice, because both sources have that stack.")
+
+
+def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> list[StackReport]:
+    reports = []
+    for (kind, region), reason in search.sources.failures.items():
+        placeholder = StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind)
+        reports.append(build_unreadable_report(placeholder, reason, session))
+    return reports
+
+
+class _SettingsBuilder:
+    """Builds the scan settings of each source. The deployment's snapshots are looked up at most once."""
+
+    def __init__(self, session: CommandSession, options: DriftOptions) -> None:
+        self._session = session
+        self._options = options
+
+    def build(self, source: CommandSession) -> ScanSettings:
+        options = self._options
         # The lenient default exists only to agree with `cdkd drift`.
-        strict = options["strict"] or source.store.kind is not SourceKind.CDKD
+        strict = options.strict or source.store.kind is not SourceKind.CDKD
+        default_undeclared: UndeclaredMode = "drift" if strict else "report"
         rules = load_ignore_rules(source)
+
         settings = ScanSettings()
-        if strict or options["accept"] or options["revert"]:
-            settings = load_snapshots()
+        if strict or options.remediates:
+            settings = self._snapshot_settings
         elif any(isinstance(rule, IgnoreRule) and rule.by for rule in rules):
-            settings = ScanSettings(find_author=load_snapshots().find_author)
+            settings = ScanSettings(find_author=self._snapshot_settings.find_author)
         return replace(
             settings,
-            undeclared=options["undeclared"] or ("drift" if strict else "report"),
+            undeclared=options.undeclared or default_undeclared,
             # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
-            strict=strict or options["accept"],
+            strict=strict or options.accept,
             follows_cdkd=not strict,
-            removes_additions=options["remove_undeclared"],
+            removes_additions=options.remove_undeclared,
             ignore=rules,
         )
 
-    return build
+    @cached_property
+    def _snapshot_settings(self) -> ScanSettings:
+        # Imported here, because a plain scan of a cdkd stack needs no deployment.
+        from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
 
-
-def parse_selectors(
-    session: CommandSession, ref: StackRef, texts: Sequence[str], settings: ScanSettings
-) -> ResourceSelector:
-    """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`."""
-    selectors = [text for text in texts if not identifies_stack(text)]
-    if ids := list(filter(is_finding_id, texts)):
-        selectors += map(format_location, select_findings(ids, scan_for_findings(session, ref, settings)))
-    for text in filter(is_construct_path, texts):
-        if not (selector := find_selector(text, session.store.get_construct_paths(ref))):
-            raise UsageError(f"--only: {text} is not in {ref.name}. Select within one stack at a time.")
-        selectors.append(selector)
-    return ResourceSelector.parse(selectors)
+        return add_snapshots(self._session, ScanSettings(), find_reports_bucket(self._session))

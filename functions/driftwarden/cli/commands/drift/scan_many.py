@@ -8,12 +8,9 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Final
 
-from driftwarden.cli.session import (
-    MAX_CONCURRENT_LOADS,
-    CommandSession,
-    apply_selector,
-    load_states,
-)
+from driftwarden.cli.lookup.selectors import apply_selector
+from driftwarden.cli.lookup.states import MAX_CONCURRENT_LOADS, load_states
+from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import StateError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -135,12 +132,16 @@ def _note_reverts(report: StackReport, session: CommandSession) -> StackReport:
     except StateError as error:
         return replace(report, warnings=(*report.warnings, f"unconfirmed reverts were not checked: {error}"))
     now = format_timestamp(datetime.now(UTC))
-    warnings = [
-        f"the revert of {format_location(finding)} that AWS accepted at {revert.applied_at} "
-        + ("is not visible yet" if now < revert.due_at else "did not take effect, or was undone")
-        for revert in reverts
-        if (finding := revert.find_remaining(report.findings))
-    ]
+    warnings = []
+    for revert in reverts:
+        finding = revert.find_remaining(report.findings)
+        if finding is None:
+            continue
+        subject = f"the revert of {format_location(finding)} that AWS accepted at {revert.applied_at}"
+        if now < revert.due_at:
+            warnings.append(f"{subject} is not visible yet")
+        else:
+            warnings.append(f"{subject} did not take effect, or was undone")
     return replace(report, warnings=(*report.warnings, *warnings))
 
 
@@ -179,7 +180,8 @@ class _ProgressTracker:
     def __init__(self, stacks: int, progress: ProgressCallback | None) -> None:
         self.stack_count = stacks
         self._progress = progress
-        self._loaded_stacks = self._done = 0
+        self._loaded_stacks = 0
+        self._done = 0
 
     def create_callback(self, stacks: int) -> ProgressCallback:
         """Return a progress callback for a group with the given number of stacks."""
@@ -189,6 +191,8 @@ class _ProgressTracker:
         def on_progress(done: int, total: int) -> None:
             self._done = earlier + done
             if self._progress:
-                self._progress(self._done, (earlier + total) * self.stack_count // self._loaded_stacks)
+                # Assume that the remaining stacks are as large as the loaded ones.
+                estimated_total = (earlier + total) * self.stack_count // self._loaded_stacks
+                self._progress(self._done, estimated_total)
 
         return on_progress

@@ -1,1 +1,63 @@
-"""The `explain` command."""
+"""The `explain` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import (
+    ScannerDataOptions,
+    account_option,
+    connection_options,
+    deployment_option,
+    pass_options,
+    reports_option,
+    stack_regions_option,
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ExplainOptions(ScannerDataOptions):
+    """The arguments and options of `explain`."""
+
+    target: str
+    resource: str
+    account: str
+    regions: tuple[str, ...]
+    as_json: bool
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "explain 3f0c6b5d6a1e-4d0f8f1d92b7c05e6a13f8d4": "Explain the finding in an alert",
+        "explain Shop": "Find out why a stack did not alert",
+        "explain Shop Orders --verbose": "Show how each value of a resource was compared",
+        "explain Shop Orders --json": "Print a resource's live values",
+    },
+)
+@click.argument("target", metavar="ID|CONSTRUCT_PATH|STACK")
+@click.argument("resource", default="", metavar="[LOGICAL_ID]")
+@account_option
+@stack_regions_option
+@reports_option
+@deployment_option
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print only the live values, as JSON with secrets masked."
+)
+@connection_options
+@pass_options(ExplainOptions)
+def explain(options: ExplainOptions) -> int:
+    """Show a finding's values, who made the edit, and how to respond.
+
+    Name a finding's id, a stack and a logical id, or a CDK construct path. An id is enough for any account
+    and region that the deployment watches. --verbose adds why each value is or is not a finding.
+
+    If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
+    or did not alert.
+    """
+    from driftwarden.cli.commands.explain.run import run_explain
+
+    return run_explain(options)

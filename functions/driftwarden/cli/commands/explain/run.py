@@ -2,29 +2,36 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Final
 
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
+from driftwarden.cli.commands.explain import ExplainOptions
+from driftwarden.cli.commands.explain.live_values import print_live_properties
 from driftwarden.cli.commands.explain.stack import explain_stack
 from driftwarden.cli.commands.explain.text import ResourceDetails, format_explanation
-from driftwarden.cli.lookup import resources as inspect
+from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding
+from driftwarden.cli.lookup.resources import get_readable_resource
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket, open_event_history
+from driftwarden.cli.lookup.selectors import scan_for_findings
 from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import identifies_stack
 from driftwarden.cli.options import list_scan_arguments
-from driftwarden.cli.session import CommandSession, load_ignore_rules, scan_for_findings
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, ReadError, UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import StackReport
+from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import NotComparedCause, StackId, StackRef
 from driftwarden.findings.evidence import identify_value
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
@@ -39,7 +46,7 @@ from driftwarden.secrets.physical_ids import mask_physical_id
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")
 
 
-def run_explain(session: CommandSession) -> int:
+def run_explain(options: ExplainOptions) -> int:
     """Explain one resource. With `--json`, print only its live properties.
 
     If the stack of a stored finding cannot be read, for example in another account, the scanner's report is
@@ -51,60 +58,81 @@ def run_explain(session: CommandSession) -> int:
     Returns:
         Exit code 0, even if the resource has drifted.
     """
-    options = session.options
-    target, resource = options["target"], options["resource"]
-    if not resource and not identifies_stack(target):
-        if session.out.json:
+    session = create_session(options, prints_document=options.as_json, regions=options.regions)
+    if not options.resource and not identifies_stack(options.target):
+        if options.as_json:
             raise UsageError("Name a finding id, a construct path, or a stack and a logical id.")
-        return explain_stack(session)
-    if options["account"]:
+        return explain_stack(session, options)
+    if options.account:
         raise UsageError("--account applies only to a stack. For a resource, name its finding's id.")
-    name = resource or target
+    return _explain_resource(session, options)
+
+
+def _explain_resource(session: CommandSession, options: ExplainOptions) -> int:
     bucket = find_reports_bucket(session)
-    needs_history = is_finding_id(name) or not session.out.json
-    try:
-        stored = find_finding(session, bucket if needs_history else None, target, resource)
-    except PublishError as error:
-        session.out.warn(f"only this account is searched, and no history or gate is shown. {error}")
-        stored = find_finding(session, None, target, resource)
-    stack, name = stored.stack, stored.id or name
+    stored = _find_stored(session, options, bucket)
+    stack = stored.stack
+    name = stored.id or options.resource or options.target
     settings = add_snapshots(session, ScanSettings(undeclared="drift", strict=True), bucket)
+
     try:
-        source = _open_stack(session, stack, stored)
-        settings = replace(settings, ignore=() if session.out.json else load_ignore_rules(source))
+        source = _open_stack(session, options.target, stored)
+        if not options.as_json:
+            settings = replace(settings, ignore=load_ignore_rules(source))
         logical_id = stored.logical_id or name
-        if is_finding_id(logical_id):
-            found = {item.id: item.logical_id for item in scan_for_findings(source, stack.ref, settings)}
-            name = complete_id(name, found)
-            logical_id = found[name]
-        if session.out.json:
-            return inspect.print_live_properties(source, stack.ref, logical_id, settings)
+        if is_finding_id(logical_id):  # No scanner has stored this finding.
+            findings = scan_for_findings(source, stack.ref, settings)
+            logical_ids = {finding.id: finding.logical_id for finding in findings}
+            name = complete_id(name, logical_ids)
+            logical_id = logical_ids[name]
+        if options.as_json:
+            return print_live_properties(source, stack.ref, logical_id, settings)
         details = _scan(source, stack.ref, logical_id, settings, stored, bucket)
     except DriftwardenError as error:
-        if session.out.json or not (stored.logical_id and stored.report):
+        if options.as_json or not (stored.logical_id and stored.report):
             raise
-        # The viewer and responder policies read no stack, so a denial is expected and needs no fix.
-        is_denied = get_error_code(error.__cause__) in ACCESS_DENIED_CODES
-        reason = "Your credentials cannot read them." if is_denied else error
+        reason = _describe_read_error(error)
         session.out.warn(f"showing the scan of {stored.report.finished_at}, not live values. {reason}")
         details = _build_from_report(session, stored.report, stored.logical_id)
-    commands = _build_commands(details.report, stack, stored.report, options["deployment"])
+
+    commands = _build_commands(details.report, stack, stored.report, options.deployment)
     details = replace(details, finding_id=name, history=stored.history)
-    if bucket and (report := stored.report):
-        key = build_report_key(stack, report.finished_at, report.scan_id)
-        details = replace(details, report_url=bucket.get_url(key), scanner=report.scanner)
-    session.out.print_lines(format_explanation(details, commands, verbose=options["verbose"]))
-    return 0
+    if bucket and stored.report:
+        key = build_report_key(stack, stored.report.finished_at, stored.report.scan_id)
+        details = replace(details, report_url=bucket.get_url(key), scanner=stored.report.scanner)
+    session.out.print_lines(format_explanation(details, commands, verbose=options.verbose))
+    return SUCCESS
 
 
-def _open_stack(session: CommandSession, stack: StackId, stored: StoredFinding) -> CommandSession:
+def _find_stored(
+    session: CommandSession, options: ExplainOptions, bucket: ReportBucket | None
+) -> StoredFinding:
+    """Find the resource's stack, with its history if that is needed and can be read."""
+    needs_history = is_finding_id(options.resource or options.target) or not options.as_json
+    if needs_history:
+        try:
+            return find_finding(session, bucket, options.target, options.resource)
+        except PublishError as error:
+            session.out.warn(f"only this account is searched, and no history or gate is shown. {error}")
+    return find_finding(session, None, options.target, options.resource)
+
+
+def _describe_read_error(error: DriftwardenError) -> str:
+    # The viewer and responder policies read no stack, so a denial is expected and needs no fix.
+    if get_error_code(error.__cause__) in ACCESS_DENIED_CODES:
+        return "Your credentials cannot read them."
+    return str(error)
+
+
+def _open_stack(session: CommandSession, target: str, stored: StoredFinding) -> CommandSession:
     """Return the session of a stack's source. For an id, cdkd's state is where the scanner read it."""
+    stack = stored.stack
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
         raise UsageError("The finding is about a scan, not about a resource.")
     if stack.account != session.clients.account_id:
         raise ConfigurationError(f"For live values, add --role-arn with a role in account {stack.account}.")
-    if is_finding_id(session.options["target"]):
-        session = session.with_options(**stored.state_options)
+    if is_finding_id(target):
+        session = session.with_state_location(stored.state_location)
     return switch_source(session, stack.source)
 
 
@@ -117,26 +145,16 @@ def _scan(
     bucket: ReportBucket | None,
 ) -> ResourceDetails:
     state = session.store.load(ref)
-    record = inspect.get_readable_resource(state, name)
+    record = get_readable_resource(state, name)
     scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
     (resource,) = scan.report.resources
     if resource.cause is NotComparedCause.READ_FAILED and stored.finding and not scan.report.findings:
         raise ReadError(resource.reason)
+
     events = open_event_history(bucket, session.clients)
     attributor = Attributor(state=state, findings=scan.report.findings, events=events)
-    history, now = stored.history, format_timestamp(datetime.now(UTC))
-    tracked = {history.get_id(item): item for item in history.open_findings} if history else {}
-    authors: dict[str, tuple[ChangeActor | None, str]] = {}
-    for finding in sort_findings(scan.report.findings):
-        item = tracked.get(finding.id)
-        is_same = item is not None and item.digest == identify_value(finding)
-        since = history.get_read_time(record.logical_id) if history else ""
-        window = (item.edited_after, item.since) if item and is_same else (since, now)
-        authors[format_path(finding.path)] = (
-            (item.who, "")
-            if item and item.who and is_same
-            else attributor.find_author(finding, *window, session.redactor.sanitize_text)
-        )
+    authors = _find_authors(session, attributor, scan.report.findings, stored.history)
+
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     return ResourceDetails(
         report=replace(scan.report, resources=(replace(resource, physical_id=physical_id),)),
@@ -146,16 +164,49 @@ def _scan(
     )
 
 
+def _find_authors(
+    session: CommandSession,
+    attributor: Attributor,
+    findings: Sequence[Finding],
+    history: FindingHistory | None,
+) -> dict[str, tuple[ChangeActor | None, str]]:
+    """Return the author of each finding, if any, and the error of its lookup, by path."""
+    redact = session.redactor.sanitize_text
+    now = format_timestamp(datetime.now(UTC))
+    open_findings = {}
+    if history:
+        open_findings = {history.get_id(item): item for item in history.open_findings}
+
+    authors: dict[str, tuple[ChangeActor | None, str]] = {}
+    for finding in sort_findings(findings):
+        path = format_path(finding.path)
+        tracked = open_findings.get(finding.id)
+        if tracked is None or tracked.digest != identify_value(finding):
+            # No scanner has seen this value, so the edit came after its last read.
+            last_read = ""
+            if history:
+                last_read = history.get_read_time(finding.logical_id)
+            authors[path] = attributor.find_author(finding, last_read, now, redact)
+        elif tracked.who:
+            authors[path] = (tracked.who, "")
+        else:
+            authors[path] = attributor.find_author(finding, tracked.edited_after, tracked.since, redact)
+    return authors
+
+
 def _build_from_report(session: CommandSession, scan: ScanReport, logical_id: str) -> ResourceDetails:
     """Select a resource from a stored report. A failed or incomplete scan is a finding without one."""
     resources = [item for item in scan.resources if item.logical_id == logical_id] or scan.uncompared
+    warnings = list(scan.warnings)
+    if scan.error:
+        warnings.append(scan.error.message)
     report = StackReport(
         ref=scan.stack_id.ref,
         findings=tuple(finding for finding in scan.findings if finding.logical_id == logical_id),
         resources=tuple(map(session.redactor.redact_resource, resources)),
         policy=scan.policy,
         origin=scan.state,
-        warnings=(*scan.warnings, *([scan.error.message] if scan.error else ())),
+        warnings=tuple(warnings),
         account=scan.account,
     )
     return ResourceDetails(report=report, logical_id=logical_id)
@@ -164,10 +215,14 @@ def _build_from_report(session: CommandSession, scan: ScanReport, logical_id: st
 def _build_commands(
     report: StackReport, stack: StackId, scan: ScanReport | None, deployment: str
 ) -> StackCommands:
-    commands = StackCommands.from_scan_report(scan) if scan else StackCommands(stack.ref)
+    if scan:
+        commands = StackCommands.from_scan_report(scan)
+    else:
+        commands = StackCommands(stack.ref)
+    if deployment != DEFAULT_DEPLOYMENT:
+        commands = replace(commands, deployment=deployment)
     state_options = list_state_options(stack.ref, report.origin, stack.account)
     return replace(
         commands.with_origin(report.origin),
         options=(*state_options, *list_scan_arguments(_REPEATED_OPTIONS)),
-        deployment=commands.deployment if deployment == DEFAULT_DEPLOYMENT else deployment,
     )

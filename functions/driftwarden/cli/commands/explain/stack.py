@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
+from driftwarden.cli.commands.explain import ExplainOptions
+from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
@@ -29,7 +31,7 @@ from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store
 
 
-def explain_stack(session: CommandSession) -> int:
+def explain_stack(session: CommandSession, options: ExplainOptions) -> int:
     """Print what the deployment has stored about the stack `target`, and return 0.
 
     Raises:
@@ -37,23 +39,32 @@ def explain_stack(session: CommandSession) -> int:
         ConfigurationError: The deployment was not found.
         PublishError: The stored results could not be read.
     """
-    query, watched = StackQuery.parse(session.options["target"], session.options), _load_watched(session)
+    query = StackQuery.parse(
+        options.target, account=options.account, regions=options.regions, source=options.source
+    )
+    watched = _load_watched(session, options)
     scanned = watched.reports.list_stacks(HISTORIES)
     # A stack that is no longer watched does not make the name of a watched one ambiguous.
     stacks = query.select(filter(watched.find_target, {*watched.listed, *watched.discovered, *scanned}))
-    if not (stacks := stacks or query.select(scanned)):
+    if not stacks:
+        stacks = query.select(scanned)
+    if not stacks:
         raise watched.build_unknown_error(query)
-    session.out.print_lines([line for stack in stacks for line in _explain(watched, stack, scanned)])
-    return 0
+
+    lines: list[StyledLine] = []
+    for stack in stacks:
+        lines += _explain(watched, stack, scanned)
+    session.out.print_lines(lines)
+    return SUCCESS
 
 
-def _load_watched(session: CommandSession) -> WatchedStacks:
-    if session.options["reports_bucket"]:
+def _load_watched(session: CommandSession, options: ExplainOptions) -> WatchedStacks:
+    if options.reports_bucket:
         return WatchedStacks(require_reports_bucket(session), None)
     try:
         deployment = session.deployment.find()
     except DeploymentNotFound as error:
-        target = session.options["target"]
+        target = options.target
         advice = f"Nothing watches {target} from here; `driftwarden drift` compares it once."
         raise DeploymentNotFound(f"{error} {advice}") from None
     return WatchedStacks(deployment.reports, deployment)
@@ -62,24 +73,19 @@ def _load_watched(session: CommandSession) -> WatchedStacks:
 def _explain(
     watched: WatchedStacks, stack: StackId, scanned: Mapping[StackId, datetime]
 ) -> Iterator[StyledLine]:
-    target, stored = watched.find_target(stack), load_history(watched.reports, stack)
-    history, fleet = stored.record, target.name if isinstance(target, FleetScanTarget) else ""
+    target = watched.find_target(stack)
+    stored = load_history(watched.reports, stack)
+    history = stored.record
+    fleet = ""
+    if isinstance(target, FleetScanTarget):
+        fleet = target.name
     if stack in scanned and not history.updated_at:
         raise PublishError(
             f"The finding history of {stack.description} {stored.error or 'is unreadable'}. "
             f"Check that you can read s3://{watched.reports.name}, or scan the stack again."
         )
-    if history.destroyed_at:
-        yield StyledLine(f"{stack.description} no longer existed at {history.destroyed_at}.", "warn")
-    elif target:
-        watcher = f"fleet {fleet}" if fleet else f"the scanner of {target.name}"
-        yield StyledLine(f"{stack.description} is watched by {watcher}.", "title")
-    elif watched.deployment:
-        yield StyledLine(f"{stack.description} is not watched.", "warn")
-        yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
-    else:
-        hint = "Without --reports-bucket, this shows if it is still watched."
-        yield StyledLine(f"{stack.description} has stored scans. {hint}")
+
+    yield from _describe_watcher(watched, stack, target, history)
     if tool := find_managing_tool(stack.ref):
         yield StyledLine(f"{tool.note}.")
     yield from _describe_last_scan(history)
@@ -90,18 +96,36 @@ def _explain(
         yield from _describe_gaps(watched, history)
 
 
+def _describe_watcher(
+    watched: WatchedStacks, stack: StackId, target: ScanTarget | None, history: FindingHistory
+) -> Iterator[StyledLine]:
+    if history.destroyed_at:
+        yield StyledLine(f"{stack.description} no longer existed at {history.destroyed_at}.", "warn")
+    elif isinstance(target, FleetScanTarget):
+        yield StyledLine(f"{stack.description} is watched by fleet {target.name}.", "title")
+    elif target:
+        yield StyledLine(f"{stack.description} is watched by the scanner of {target.name}.", "title")
+    elif watched.deployment:
+        yield StyledLine(f"{stack.description} is not watched.", "warn")
+        yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
+    else:
+        hint = "Without --reports-bucket, this shows if it is still watched."
+        yield StyledLine(f"{stack.description} has stored scans. {hint}")
+
+
 def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
-    last, now = history.last_scan, format_timestamp(datetime.now(UTC))
+    last = history.last_scan
+    now = format_timestamp(datetime.now(UTC))
     if last and last.problem:  # A failed scan also sets `scanned_at`.
-        time = f" at {history.scanned_at}" if history.scanned_at == history.updated_at else ""
+        time = ""
+        if history.scanned_at == history.updated_at:
+            time = f" at {history.scanned_at}"
         yield StyledLine(f"The last scan failed{time}. {last.problem}", "bad")
         return
     if history.scanned_at:
-        counts = (
-            f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
-            if last and last.resources
-            else ""
-        )
+        counts = ""
+        if last and last.resources:
+            counts = f" {last.checked:,} of {last.resources:,} resource(s) were compared fully."
         yield StyledLine(
             f"Last full scan: {history.scanned_at} ({format_age(history.scanned_at, now)} ago).{counts}"
         )
@@ -112,12 +136,22 @@ def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
 
 
 def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: FindingHistory) -> StyledLine:
-    has_failed = history.last_scan and history.last_scan.problem
-    label, since, note = "Next scan", history.updated_at if has_failed else history.scanned_at, ""
-    if isinstance(target, FleetScanTarget) and (inventory := watched.inventories[target.name]):
-        label, since = "Next run", inventory.listed_at
+    label = "Next scan"
+    if history.last_scan and history.last_scan.problem:
+        since = history.updated_at
+    else:
+        since = history.scanned_at
+    note = ""
+
+    inventory = None
+    if isinstance(target, FleetScanTarget):
+        inventory = watched.inventories[target.name]
+    if inventory:
+        label = "Next run"
+        since = inventory.listed_at
         if ScannerSettings(scan_interval_minutes=target.interval_minutes).is_frequent:
             note = " It scans what was deployed or written to, and everything once a day."
+
     if not since:
         return StyledLine(f"{label}: within {target.interval_minutes:,} minutes.{note}")
     due = parse_timestamp(since) + timedelta(minutes=target.interval_minutes)
@@ -132,11 +166,10 @@ def _explain_alerts(
 ) -> list[tuple[TrackedFinding, str]]:
     situation = Situation(now=format_timestamp(datetime.now(UTC)), fleet=fleet, is_run=False)
     if fleet:
-        state, inventory = (
-            locate_alert_state(watched.reports, fleet).load().record,
-            watched.inventories[fleet],
-        )
-        situation = replace(situation, reminders=inventory.reminders if inventory else {})
+        state = locate_alert_state(watched.reports, fleet).load().record
+        inventory = watched.inventories[fleet]
+        if inventory:
+            situation = replace(situation, reminders=inventory.reminders)
         has_failed = build_stack_path(history.stack_id) in state.unsent_stacks
         return explain_alerts(history, state.sent, situation, has_failed=has_failed)
     if deployment := watched.deployment:
@@ -150,12 +183,14 @@ def _describe_findings(
     history: FindingHistory, reasons: Sequence[tuple[TrackedFinding, str]]
 ) -> Iterator[StyledLine]:
     for finding, reason in reasons:
-        state = "open" if finding.is_open else finding.state
+        if finding.is_open:
+            state = "open"
+            style = SEVERITY_STYLES[finding.level]
+        else:
+            state = finding.state
+            style = "dim"
         yield StyledLine("")
-        yield StyledLine(
-            f"{finding.level} ({state})  {finding.logical_id}: {finding.description}",
-            SEVERITY_STYLES[finding.level] if finding.is_open else "dim",
-        )
+        yield StyledLine(f"{finding.level} ({state})  {finding.logical_id}: {finding.description}", style)
         yield StyledLine(f"  {history.get_id(finding)}", "dim")
         yield StyledLine(f"  {reason}")
     yield StyledLine("")
@@ -171,7 +206,8 @@ def _describe_findings(
 
 
 def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[StyledLine]:
-    if (last := history.last_scan) is None:
+    last = history.last_scan
+    if last is None:
         return
     if last.scanner and last.scanner.ignores_undeclared:
         yield StyledLine(

@@ -11,7 +11,7 @@ from driftwarden.compare.explain import Verdict
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Finding, Kind, StackReport
+from driftwarden.core.findings import Finding, Kind, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -57,7 +57,9 @@ class ResourceDetails:
     @property
     def tracked(self) -> list[TrackedFinding]:
         """The resource's open and ended findings in the history."""
-        return [f for f in self.history.findings if f.logical_id == self.logical_id] if self.history else []
+        if not self.history:
+            return []
+        return [f for f in self.history.findings if f.logical_id == self.logical_id]
 
 
 def format_explanation(
@@ -65,6 +67,7 @@ def format_explanation(
 ) -> Iterator[StyledLine]:
     """Yield the lines of `explain`. With `verbose`, they include the decision about each value."""
     report = details.report
+    # The finding that was asked for comes first.
     findings = sorted(sort_findings(report.findings), key=lambda item: item.id != details.finding_id)
     yield from _format_drift(details)
     yield from _format_section("WHO", _format_authors(details))
@@ -73,11 +76,13 @@ def format_explanation(
             f"{f.path or '(the resource)'}: {_format_status(f, details.history)}" for f in details.tracked
         ]
         yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
+
     if verbose:
         yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
     elif unchecked := [row.path for row in details.decisions if row.verdict is Verdict.NOT_CHECKED]:
         paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
         yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
+
     steps = _list_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
     yield from _format_section(
@@ -93,24 +98,16 @@ def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iter
 def _format_drift(details: ResourceDetails) -> Iterator[StyledLine]:
     report = details.report
     resource = next((r for r in report.resources if r.logical_id == details.logical_id), None)
-    subject = format_resource(resource) if resource else details.logical_id
-    account = f", account {report.account}" if report.account else ""
-    yield StyledLine(
-        escape_controls(f"{subject} in {report.ref.name} ({report.ref.region}{account})"), "title"
-    )
-    identifiers = {
-        "construct": resource and resource.construct_path,
-        "physical id": resource and resource.physical_id,
-        "console": resource and resource.console_url,
-        "report": details.report_url,
-    }
-    yield from (StyledLine(f"  {k}: {escape_controls(v)}", "dim") for k, v in identifiers.items() if v)
+    yield from _format_heading(details, resource)
+
+    # The heading has these identifiers, and a scan of one resource is partial on purpose.
     shown = replace(
         report,
         resources=tuple(replace(item, physical_id="", construct_path="") for item in report.resources),
         warnings=tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING),
     )
-    *lines, _ = format_report(shown, verbose=True)
+    # Leave out the stack's title and summary. A clean stack has only the summary.
+    *lines, _summary = format_report(shown, verbose=True)
     yield from lines[1:]
     if not lines:
         yield StyledLine("  no drift: all comparable properties have their expected values", "good")
@@ -119,13 +116,39 @@ def _format_drift(details: ResourceDetails) -> Iterator[StyledLine]:
         yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
 
 
+def _format_heading(details: ResourceDetails, resource: ResourceResult | None) -> Iterator[StyledLine]:
+    subject = details.logical_id
+    identifiers = {}
+    if resource:
+        subject = format_resource(resource)
+        identifiers = {
+            "construct": resource.construct_path,
+            "physical id": resource.physical_id,
+            "console": resource.console_url,
+        }
+    identifiers["report"] = details.report_url
+
+    report = details.report
+    place = report.ref.region
+    if report.account:
+        place += f", account {report.account}"
+    yield StyledLine(escape_controls(f"{subject} in {report.ref.name} ({place})"), "title")
+    for label, value in identifiers.items():
+        if value:
+            yield StyledLine(f"  {label}: {escape_controls(value)}", "dim")
+
+
 def _format_authors(details: ResourceDetails) -> Iterator[str]:
     authors = {item.path: (item.who, "") for item in details.tracked if item.who} | dict(details.authors)
     for path, (actor, error) in authors.items():
-        prefix = f"{path}: " if path and len(authors) > 1 else ""
-        yield from (
-            (prefix + actor.description, f"  {actor.url}") if actor else [prefix + (error or _NO_EVENT)]
-        )
+        prefix = ""
+        if path and len(authors) > 1:
+            prefix = f"{path}: "
+        if actor:
+            yield prefix + actor.description
+            yield f"  {actor.url}"
+        else:
+            yield prefix + (error or _NO_EVENT)
 
 
 def _list_next_steps(
@@ -151,17 +174,25 @@ def _offer_keep(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[NextStep]:
     """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
-    ref, accepted = commands.ref, [f for f in details.report.findings if f.suppression and f.suppression.at]
-    finding = next((f for f in (*findings, *accepted) if f.path and f.kind is not Kind.ADDITION), None)
-    if finding is None or finding.severity.is_leaked_key or commands.tool or commands.failed_status:
+    ref = commands.ref
+    accepted = [f for f in details.report.findings if f.suppression and f.suppression.at]
+    values = [item for item in (*findings, *accepted) if item.path and item.kind is not Kind.ADDITION]
+    if not values or commands.tool or commands.failed_status:
         return
+    finding = values[0]
+    if finding.severity.is_leaked_key:
+        return
+
+    arguments = ["keep", ref.name]
     is_app = ref.source is SourceKind.CDKD or any(item.construct_path for item in details.report.resources)
-    file = () if is_app else ("--template", "template.yaml")
-    stack = ("--stack-region", ref.region, *SOURCE_ADVICE[ref.source].options, *commands.options)
-    yield NextStep(
-        "To see what to set in the CDK app" if is_app else "To write it into your template (prints a diff)",
-        format_cli_command(commands.deployment, "keep", ref.name, *file, "--only", finding.id, *stack),
-    )
+    if is_app:
+        purpose = "To see what to set in the CDK app"
+    else:
+        purpose = "To write it into your template (prints a diff)"
+        arguments += ["--template", "template.yaml"]
+    arguments += ["--only", finding.id, "--stack-region", ref.region]
+    arguments += [*SOURCE_ADVICE[ref.source].options, *commands.options]
+    yield NextStep(purpose, format_cli_command(commands.deployment, *arguments))
 
 
 def _explain_clean_result(details: ResourceDetails) -> str:
@@ -187,9 +218,14 @@ def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
 def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     """Format a status such as `persisting since ..., first seen ..., seen 6 times, last alerted ...`."""
     sent = history.sent.alerts.get(finding.revisions.id)
-    alerted = f"last alerted {sent.at}" if sent else "not alerted yet"
+    if sent:
+        alerted = f"last alerted {sent.at}"
+    else:
+        alerted = "not alerted yet"
     text = (
         f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
         f"seen {format_count(finding.count, 'time')}, {alerted}"
     )
-    return escape_controls(f"{text}; {finding.end_reason}" if finding.end_reason else text)
+    if finding.end_reason:
+        text += f"; {finding.end_reason}"
+    return escape_controls(text)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
 
+from driftwarden.cli.commands.history import HistoryOptions
+from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.listing import Entry, describe_location, format_entries
-from driftwarden.cli.session import CommandSession
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import UsageError
 from driftwarden.core.model import SeverityLevel, StackId
@@ -23,43 +27,64 @@ from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _DEFAULT_RANGE: Final = timedelta(days=30)
+_DAY_LENGTH: Final = len("2026-01-31")
+_NO_LAST_DAY: Final = "~"
+"""Sorts after every date."""
 
 
-def print_history(session: CommandSession) -> int:
+def run_history(options: HistoryOptions) -> int:
     """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes."""
-    options, bucket = session.options, require_reports_bucket(session)
-    since, until = options["since"], options["until"]
+    session = create_session(options, prints_document=options.as_json, regions=options.regions)
+    bucket = require_reports_bucket(session)
+    since = options.since
+    until = options.until
     if until and since[: len(until)] > until:
         raise UsageError("--since is later than --until.")
-    if not (options["names"] or since or until):
+    if not (options.names or since or until):
         since = (datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat()
+
     results = StoredResults(bucket)
-    selection = StackFilter(options["names"], options, results.modified)
-    events = _load_events(session, bucket, results, selection.stacks, since[:10], until[:10] or "~")
-    # The gate's events have no construct path.
-    paths = {event.finding_id: event.construct_path for event in events if event.construct_path}
-    events = [
-        e.model_copy(update={"construct_path": paths[e.finding_id]}) if e.finding_id in paths else e
-        for e in events
-    ]
+    selection = StackFilter(options.names, results.modified, regions=options.regions, source=options.source)
+    first_day = since[:_DAY_LENGTH]
+    last_day = until[:_DAY_LENGTH] or _NO_LAST_DAY
+    events = _load_events(session, bucket, results, selection.stacks, first_day, last_day)
+    events = list(_add_construct_paths(events))
     selection.check_names(bucket, {event.finding_id: event.construct_path for event in events})
-    # A revert has the same time as the end that it causes.
+
+    # A revert has the same time as the end that it causes, and is listed before that end.
     events.sort(key=lambda event: (event.occurred_at, event.reason == END_REASONS[FindingState.REVERTED]))
-    events = [
-        event
-        for event in events
-        if selection.matches(event.stack_id, event.finding_id, event.construct_path)
-        and since <= event.occurred_at
-        and event.occurred_at[: len(until)] <= until
-    ]
-    if session.out.json:
-        session.out.print_json({"since": since, "until": until, "events": [e.to_dict() for e in events]})
-        return 0
+    selected = []
+    for event in events:
+        is_in_period = since <= event.occurred_at and event.occurred_at[: len(until)] <= until
+        if is_in_period and selection.matches(event.stack_id, event.finding_id, event.construct_path):
+            selected.append(event)
+    _print_events(session.out, selected, since, until)
+    return SUCCESS
+
+
+def _add_construct_paths(events: Sequence[FindingEvent]) -> Iterator[FindingEvent]:
+    """Give each event the construct path of its finding, which the gate's events lack."""
+    paths = {event.finding_id: event.construct_path for event in events if event.construct_path}
+    for event in events:
+        if path := paths.get(event.finding_id):
+            yield event.model_copy(update={"construct_path": path})
+        else:
+            yield event
+
+
+def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], since: str, until: str) -> None:
+    if out.json:
+        out.print_json({"since": since, "until": until, "events": [event.to_dict() for event in events]})
+        return
+
     entries = [_build_entry(event) for event in events]
-    session.out.print_lines(format_entries(entries, session.out.width))
-    period = "".join(f" {word} {time}" for word, time in (("since", since), ("until", until)) if time)
-    session.out.print_line(f"{len(events):,} event(s){period}.")
-    return 0
+    out.print_lines(format_entries(entries, out.width))
+    summary = f"{len(events):,} event(s)"
+    if since:
+        summary += f" since {since}"
+    if until:
+        summary += f" until {until}"
+    out.print_line(f"{summary}.")
 
 
 def _load_events(
@@ -71,22 +96,37 @@ def _load_events(
     last_day: str,
 ) -> list[FindingEvent]:
     """Load the logged events, and those that are only in the finding histories so far."""
-    cached = results.select_current(
-        row for report in load_summaries(bucket).values() for row in report.stacks
-    )
-    unlogged = [
-        stack
-        for stack in stacks
-        if not (stack in cached and cached[stack].is_logged) and f"{results.modified[stack]:%F}" >= first_day
-    ]
-    pending = map_concurrently(partial(_load_pending, session, bucket), unlogged)
-    events = {item: found for objects in pending for item, found in objects.items()}
+    events_by_object: dict[LogObject, list[FindingEvent]] = {}
+    unlogged = _list_unlogged_stacks(bucket, results, stacks, first_day)
+    for pending in map_concurrently(partial(_load_pending, session, bucket), unlogged):
+        events_by_object.update(pending)
+
     # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
-    objects = [item for log in (SCAN_LOG, GATE_LOG) for item in list_log(bucket, log, first_day, last_day)]
-    objects = [item for item in objects if item.stack in stacks]
-    events.update(zip(objects, map_concurrently(lambda item: item.load(bucket), objects), strict=True))
+    objects = []
+    for log in (SCAN_LOG, GATE_LOG):
+        objects += [item for item in list_log(bucket, log, first_day, last_day) if item.stack in stacks]
+    contents = map_concurrently(lambda item: item.load(bucket), objects)
+    events_by_object.update(zip(objects, contents, strict=True))
+
     # Within one second, scans come before the gate, and each writer's names are in order.
-    return [e for item in sorted(events, key=lambda i: (i.prefix == GATE_LOG, i.name)) for e in events[item]]
+    events = []
+    for log_object in sorted(events_by_object, key=lambda item: (item.prefix == GATE_LOG, item.name)):
+        events += events_by_object[log_object]
+    return events
+
+
+def _list_unlogged_stacks(
+    bucket: ReportBucket, results: StoredResults, stacks: set[StackId], first_day: str
+) -> list[StackId]:
+    """Return the stacks whose finding history may have events since `first_day` that the log lacks."""
+    summaries = load_summaries(bucket).values()
+    rows = results.select_current(row for summary in summaries for row in summary.stacks)
+    unlogged = []
+    for stack in stacks:
+        is_logged = stack in rows and rows[stack].is_logged
+        if not is_logged and results.modified[stack].date().isoformat() >= first_day:
+            unlogged.append(stack)
+    return unlogged
 
 
 def _load_pending(

@@ -1,1 +1,81 @@
-"""The `ignore` command."""
+"""The `ignore` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import (
+    ScannerDataOptions,
+    connection_options,
+    deployment_option,
+    pass_options,
+    reports_option,
+)
+from driftwarden.core.errors import UsageError
+
+
+@dataclass(frozen=True, kw_only=True)
+class IgnoreOptions(ScannerDataOptions):
+    """The arguments and options of `ignore`."""
+
+    finding_id: str
+    reason: str
+    by: str
+    all_stacks: bool
+    withdraw: bool
+    yes: bool
+
+    def __post_init__(self) -> None:
+        if self.withdraw and (self.reason or self.all_stacks or self.by):
+            raise UsageError("--withdraw cannot be combined with --reason, --by or --all-stacks.")
+        if self.by and self.all_stacks:
+            raise UsageError("--by already covers every stack that the role changes. Leave out --all-stacks.")
+        if not self.withdraw and not self.rule_reason.strip():
+            raise UsageError("Say why the change is expected, with --reason.")
+
+    @property
+    def rule_reason(self) -> str:
+        """The reason to write into the rule."""
+        if self.by and not self.reason:
+            return "managed by another tool"
+        return self.reason
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "ignore FINDING_ID --reason 'set by the scheduler'": "Ignore an edit of one resource",
+        "ignore FINDING_ID --reason 'billing tag' --all-stacks": "Ignore it in every stack",
+        "ignore FINDING_ID --withdraw": "Remove the rule",
+    },
+)
+@click.argument("finding_id", metavar="ID")
+@click.option(
+    "--reason", default="", help="Why the edit is expected. Required, except with --by or --withdraw."
+)
+@click.option(
+    "--by", default="", metavar="ROLE", help="Hide only this role's values, at all paths that it changes."
+)
+@click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
+@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the finding.")
+@click.option("-y", "--yes", is_flag=True, help="Skip confirmation.")
+@deployment_option
+@reports_option
+@connection_options
+@pass_options(IgnoreOptions)
+def ignore(options: IgnoreOptions) -> int:
+    """Add an ignore rule that hides a finding, now and later.
+
+    It shows what the rule would hide, and asks first. For a low or medium finding, the rule hides any value
+    of this property, up to that severity. For a high or critical one, it hides only this value. With
+    --all-stacks, it covers every resource of that type, or of all types for a low or medium tag.
+
+    For a pipeline or a scheduler, use --by with the name or ARN of its role. Anyone else's edit of the same
+    properties then still alerts, and so does a critical value.
+    """
+    from driftwarden.cli.commands.ignore.run import run_ignore
+
+    return run_ignore(options)

@@ -1,1 +1,57 @@
-"""The `init` command."""
+"""The `init` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import ConnectionOptions, connection_options, pass_options, stack_regions_option
+
+
+@dataclass(frozen=True, kw_only=True)
+class InitOptions(ConnectionOptions):
+    """The arguments and options of `init`."""
+
+    stacks: tuple[str, ...]
+    subscribe: tuple[str, ...]
+    allow_reverts: bool
+    output: Path | None
+    regions: tuple[str, ...]
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={"init --subscribe ops@example.com": "Watch all stacks, and send alerts by email"},
+)
+@click.argument("stacks", nargs=-1, metavar="[STACK]...")
+@click.option(
+    "--subscribe",
+    multiple=True,
+    metavar="ADDRESS",
+    help="Email address, HTTPS URL or SQS queue ARN for alerts; may be repeated.",
+)
+@click.option("--allow-reverts", is_flag=True, help="Add the approval gate, which reverts approved edits.")
+@click.option(
+    "-o",
+    "--output",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="File to create. Default: watched-stacks.toml, in infra/ if that exists.",
+)
+@stack_regions_option
+@connection_options
+@pass_options(InitOptions)
+def init(options: InitOptions) -> int:
+    """Write a configuration file, from which `make deploy` creates a deployment.
+
+    Without names, the deployment will watch all current and future stacks. With names, it will watch only
+    those, each with its own Lambda function. You do not need this command if you use the single template.
+
+    The file lists the secrets that the stacks reference, for you to review. The command reads no secret
+    value, and never overwrites a file.
+    """
+    from driftwarden.cli.commands.init.run import run_init
+
+    return run_init(options)

@@ -8,13 +8,17 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.cli.commands.init import InitOptions
+from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.stacks import StackSearch
-from driftwarden.cli.session import CommandSession, load_states
+from driftwarden.cli.lookup.states import load_states
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import ConfigurationError, StateError, UsageError
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
 from driftwarden.core.stack_query import ALL_REGIONS
@@ -29,75 +33,63 @@ _HEADER: Final = """# Written by `driftwarden init`. All settings: docs/referenc
 # Review `secrets`: a table's scanner may read those values to compare the properties that use them."""
 
 
-def write_config(session: CommandSession, path: Path) -> None:
-    """Create the configuration file. A secret or key that cannot be described becomes a warning.
+_DEFAULT_FILE: Final = Path("infra/watched-stacks.toml")
+"""The file that `make deploy` reads unless it is given another."""
 
-    Args:
-        session: Its option `stacks` names those that get a scanner of their own. Without any, one fleet
-            watches all stacks. `subscribe` has the values for `alert_subscriptions`, and `allow_reverts`
-            the value for `revert`.
-        path: The TOML file to create.
+_Settings: TypeAlias = dict[str, Sequence[str] | bool]
+
+
+def run_init(options: InitOptions) -> int:
+    """Create the configuration file. A secret or key that cannot be described becomes a warning.
 
     Raises:
         UsageError: The file exists, a subscriber is invalid, the template is deployed or no stack matches.
         StateError: The stacks cannot be listed.
     """
-    options = session.options
-    names, subscribers = options["stacks"], options["subscribe"]
+    session = create_session(options, regions=options.regions)
+    path = options.output or _get_default_path()
     if path.exists():
         raise UsageError(f"{path} already exists and was not changed. Name another file with --output.")
-    for subscriber in subscribers:
+    for subscriber in options.subscribe:
         try:
             SUBSCRIBER_FORMAT.validate(subscriber)
         except ValueError as error:
             raise UsageError(f"--subscribe: {error}.") from error
     with suppress(ConfigurationError):  # `make deploy` checks again.
         find_deployment(session.clients).refuse_template()
+
+    groups = _find_stack_groups(session, options.stacks)
+    text = _format_config(session, options, groups)
+    with path.open("x", encoding="utf-8") as file:
+        file.write(text)
+
+    if not options.subscribe:
+        session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
+    command = "make deploy"
+    if path != _DEFAULT_FILE:
+        command += f" CONFIG={shlex.quote(str(path))}"
+    session.out.print_line(f"Wrote {path} for {len(groups)} stack(s). Review it, then run: {command}")
+    return SUCCESS
+
+
+def _get_default_path() -> Path:
+    if _DEFAULT_FILE.parent.is_dir():
+        return _DEFAULT_FILE
+    return Path(_DEFAULT_FILE.name)
+
+
+def _find_stack_groups(session: CommandSession, names: Sequence[str]) -> dict[StackRef, list[StackState]]:
+    """Load the named stacks of both sources, or all stacks if there is no name."""
     search = StackSearch(session, names)
     refs = search.select(names, all_stacks=not names)
-    if search.failures:
-        raise StateError(" ".join([*search.failures.values(), "To skip a source, use --source."]))
-    search.print_coverage(refs)
+    if search.sources.failures:
+        raise StateError(" ".join([*search.sources.failures.values(), "To skip a source, use --source."]))
+    search.sources.print_coverage(refs)
+
     groups: dict[StackRef, list[StackState]] = {}
-    for kind in dict.fromkeys(ref.source for ref in refs):
-        groups |= _load_stack_groups(search.open_session(kind), [ref for ref in refs if ref.source is kind])
-    has_state = any(ref.source is SourceKind.CDKD for ref in refs)
-    defaults = {
-        "alert_subscriptions": list(dict.fromkeys(subscribers)),
-        **(_build_state_settings(session, options["state_prefix"]) if has_state else {}),
-    }
-    if names:
-        tables = [
-            _format_table("[[stacks]]", _build_stack_table(session, *group)) for group in groups.items()
-        ]
-    else:
-        regions = [] if ALL_REGIONS in options["regions"] else list(options["regions"])
-        fleet = {
-            "name": "all",
-            "source": options["source"],
-            "regions": regions,
-            "revert": options["allow_reverts"],
-        }
-        tables = [
-            _format_table("[[fleets]]", fleet | _list_secrets(session, chain(*groups.values()), "the fleet"))
-        ]
-    with path.open("x", encoding="utf-8") as file:
-        file.write("\n\n".join([_HEADER, _format_table("[defaults]", defaults), *tables]) + "\n")
-    if not subscribers:
-        session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
-    option = "" if path == Path("infra/watched-stacks.toml") else f" CONFIG={shlex.quote(str(path))}"
-    session.out.print_line(
-        f"Wrote {path} for {len(groups)} stack(s). Review it, then run: make deploy{option}"
-    )
-
-
-def _build_state_settings(session: CommandSession, prefix: str) -> dict[str, str]:
-    bucket = session.store.control.bucket.name
-    return {
-        "state_bucket": "" if bucket == f"cdkd-state-{session.clients.account_id}" else bucket,
-        "state_prefix": "" if prefix == DEFAULT_PREFIX else prefix,
-        "state_kms_key_arn": _find_state_key(session),
-    }
+    for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
+        groups |= _load_stack_groups(search.open_session(kind), source_refs)
+    return groups
 
 
 def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
@@ -113,21 +105,62 @@ def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dic
     return groups
 
 
+def _format_config(
+    session: CommandSession, options: InitOptions, groups: Mapping[StackRef, list[StackState]]
+) -> str:
+    """Return the file: a table for each named stack, or else one fleet that watches all stacks."""
+    defaults: _Settings = {"alert_subscriptions": list(dict.fromkeys(options.subscribe))}
+    if any(ref.source is SourceKind.CDKD for ref in groups):
+        defaults |= _build_state_settings(session, options.state_prefix)
+    parts = [_HEADER, _format_table("[defaults]", defaults)]
+
+    if options.stacks:
+        for ref, states in groups.items():
+            parts.append(_format_table("[[stacks]]", _build_stack_table(session, options, ref, states)))
+    else:
+        all_states = chain.from_iterable(groups.values())
+        parts.append(_format_table("[[fleets]]", _build_fleet_table(session, options, all_states)))
+    return "\n\n".join(parts) + "\n"
+
+
+def _build_state_settings(session: CommandSession, prefix: str) -> _Settings:
+    """Return the settings that locate cdkd's state, where they differ from cdkd's defaults."""
+    settings: _Settings = {}
+    bucket = session.store.control.bucket.name
+    if bucket != f"cdkd-state-{session.clients.account_id}":
+        settings["state_bucket"] = bucket
+    if prefix != DEFAULT_PREFIX:
+        settings["state_prefix"] = prefix
+    settings["state_kms_key_arn"] = _find_state_key(session)
+    return settings
+
+
 def _build_stack_table(
-    session: CommandSession, ref: StackRef, states: Sequence[StackState]
-) -> dict[str, Sequence[str] | bool]:
-    return {
-        "name": ref.name,
-        "region": ref.region or session.clients.region,
-        "source": "" if ref.source == SourceKind.CDKD else ref.source.value,
-        "revert": session.options["allow_reverts"],
-        **_list_secrets(session, states, f"stack {ref.name}"),
-    }
+    session: CommandSession, options: InitOptions, ref: StackRef, states: Sequence[StackState]
+) -> _Settings:
+    table: _Settings = {"name": ref.name, "region": ref.region or session.clients.region}
+    if ref.source != SourceKind.CDKD:
+        table["source"] = ref.source.value
+    table["revert"] = options.allow_reverts
+    return table | _list_secrets(session, states, f"stack {ref.name}")
+
+
+def _build_fleet_table(
+    session: CommandSession, options: InitOptions, states: Iterable[StackState]
+) -> _Settings:
+    table: _Settings = {"name": "all"}
+    if options.source:
+        table["source"] = options.source.value
+    if ALL_REGIONS not in options.regions:
+        table["regions"] = list(options.regions)
+    table["revert"] = options.allow_reverts
+    return table | _list_secrets(session, states, "the fleet")
 
 
 def _list_secrets(session: CommandSession, states: Iterable[StackState], table: str) -> dict[str, list[str]]:
     """Return the settings that let a scanner resolve the stacks' references. Warnings name the `table`."""
-    secrets, keys = set(), set()
+    secrets = set()
+    keys = set()
     for read in sorted({read for state in states for read in get_required_reads(state)}):
         with _warn_on_failure(session, read.name, f"`secrets` of {table}"):
             arn, key_id = _describe_secret(session.clients, read)
@@ -144,11 +177,15 @@ def _describe_secret(clients: Clients, read: SecretSource) -> tuple[str, str]:
         return secret["ARN"], secret.get("KmsKeyId", "")
     if read.name.startswith("arn:"):
         return read.name, ""
-    name = read.name.partition(":")[0]
+    name, _, _version = read.name.partition(":")
     pages = clients.get_paginator("ssm", "describe_parameters", read.region).paginate(
         ParameterFilters=[{"Key": "Name", "Option": "Equals", "Values": [name]}]
     )
-    key_id = next((entry.get("KeyId", "") for page in pages for entry in page["Parameters"]), "")
+    key_id = ""
+    for page in pages:
+        if page["Parameters"]:
+            key_id = page["Parameters"][0].get("KeyId", "")
+            break
     partition = clients.retrying_client("ssm", read.region).meta.partition
     return f"arn:{partition}:ssm:{read.region}:{clients.account_id}:parameter/{name.lstrip('/')}", key_id
 
@@ -170,7 +207,9 @@ def _find_customer_key(clients: Clients, key_id: str, region: str) -> str:
     if not key_id or "alias/aws/" in key_id:
         return ""
     key = clients.retrying_client("kms", region).describe_key(KeyId=key_id)["KeyMetadata"]
-    return key["Arn"] if key["KeyManager"] == "CUSTOMER" else ""
+    if key["KeyManager"] != "CUSTOMER":
+        return ""
+    return key["Arn"]
 
 
 @contextmanager

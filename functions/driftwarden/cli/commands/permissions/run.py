@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from driftwarden.cli.session import (
-    CommandSession,
-)
+from driftwarden.cli.commands.permissions import PermissionsOptions
+from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.lookup.stacks import StackSearch
+from driftwarden.cli.session import create_session
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import (
-    SourceKind,
-    StackRef,
-    StackState,
-)
+from driftwarden.core.model import ResourceState, SourceKind, StackState
 from driftwarden.remediation.permissions.actions import (
     ASSET_READS,
     CLOUD_CONTROL_READ,
@@ -37,100 +34,161 @@ from driftwarden.remediation.permissions.write_permissions import (
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.expansion import parse_s3_location
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.secrets import (
-    get_required_reads,
-)
+from driftwarden.secrets import get_required_reads
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 
 
-def print_permissions(session: CommandSession, ref: StackRef, *, revert: bool) -> int:
-    """Print the least-privilege IAM policy for scanning a stack, and with `revert` for reverting it."""
-    states = list(map(session.store.load, (ref, *session.store.list_nested(ref))))
-    records = [record for member in states for record in member.records.values()]
-    types = {record.resource_type for record in records if should_read(record.resource_type)}
-    reads = set(list_read_actions(types))
-    writes = {*list_write_actions(types), *list_removal_actions(types)} if revert else set()
-    if cloud_control_types := {
-        record.resource_type for record in records if record.provisioned_by == "cc-api"
-    }:
-        reads |= {
-            CLOUD_CONTROL_READ,
-            *(action for name in cloud_control_types for action in list_handler_read_actions(name)),
-        }
-        writes.update(CLOUD_CONTROL_WRITES if revert else ())
-    indirect = {
-        action
-        for record in (records if revert else ())
-        for action in (list_handler_update_actions if uses_cloud_control(record) else list_dependent_actions)(
-            record.resource_type
-        )
-    }
-    writes.update(filter(is_read_action, indirect))
-    is_cdkd = ref.source == SourceKind.CDKD
-    stack_reads = set() if is_cdkd else {*STACK_READ_ACTIONS, *STACK_LIST_ACTIONS}
-    session.out.print_json(
-        _build_policy(ReadWatchedResources=reads, ReadStacks=stack_reads, RevertWatchedResources=writes)
+def run_permissions(options: PermissionsOptions) -> int:
+    """Print the least-privilege IAM policy for a stack, and warnings about what the user must add to it."""
+    search = StackSearch(create_session(options, regions=options.regions), [options.stack])
+    ref = search.select_one(options.stack)
+    session = search.open_session(ref.source)
+    states = [session.store.load(stack) for stack in (ref, *session.store.list_nested(ref))]
+    records = [record for state in states for record in state.records.values()]
+
+    stack_reads = set()
+    if ref.source is SourceKind.CLOUDFORMATION:
+        stack_reads = {*STACK_READ_ACTIONS, *STACK_LIST_ACTIONS}
+    writes = set()
+    if options.revert:
+        writes = _list_revert_actions(records)
+    policy = _build_policy(
+        ReadWatchedResources=_list_scan_actions(records),
+        ReadStacks=stack_reads,
+        RevertWatchedResources=writes,
     )
-    for name in list_cloud_control_read_types(types):
+    session.out.print_json(policy)
+
+    notes = [
+        *_describe_unknown_handlers(records, revert=options.revert),
+        *_describe_secrets(states),
+        *_describe_assets(records),
+        *_describe_skipped_resources(states),
+        *_describe_other_reads(records, ref.source),
+    ]
+    if options.revert:
+        notes += _describe_other_writes(records, ref.source, writes)
+    for note in notes:
+        session.out.warn(note)
+    return SUCCESS
+
+
+def _list_readable_types(records: Sequence[ResourceState]) -> set[str]:
+    return {record.resource_type for record in records if should_read(record.resource_type)}
+
+
+def _list_cloud_control_types(records: Sequence[ResourceState]) -> set[str]:
+    """Return the types of the resources that cdkd deployed through Cloud Control."""
+    return {record.resource_type for record in records if record.provisioned_by == "cc-api"}
+
+
+def _list_scan_actions(records: Sequence[ResourceState]) -> set[str]:
+    actions = set(list_read_actions(_list_readable_types(records)))
+    for name in _list_cloud_control_types(records):
+        actions.add(CLOUD_CONTROL_READ)
+        actions.update(list_handler_read_actions(name))
+    return actions
+
+
+def _list_revert_actions(records: Sequence[ResourceState]) -> set[str]:
+    types = _list_readable_types(records)
+    actions = {*list_write_actions(types), *list_removal_actions(types)}
+    if _list_cloud_control_types(records):
+        actions.update(CLOUD_CONTROL_WRITES)
+    actions.update(action for action in _list_indirect_actions(records) if is_read_action(action))
+    return actions
+
+
+def _list_indirect_actions(records: Sequence[ResourceState]) -> set[str]:
+    """Return the actions that AWS may call with the user's credentials during a revert."""
+    actions = set()
+    for record in records:
+        if uses_cloud_control(record):
+            actions |= list_handler_update_actions(record.resource_type)
+        else:
+            actions |= list_dependent_actions(record.resource_type)
+    return actions
+
+
+def _describe_unknown_handlers(records: Sequence[ResourceState], *, revert: bool) -> Iterator[str]:
+    access = "read and update" if revert else "read"
+    for name in list_cloud_control_read_types(_list_readable_types(records)):
         if not list_handler_read_actions(name):
-            session.out.warn(
+            yield (
                 f"{name} is handled by Cloud Control, whose handler calls the service with your credentials: "
-                f"add the {'read and update' if revert else 'read'} actions of that service"
+                f"add the {access} actions of that service"
             )
-    _print_permission_notes(session, states)
-    if optional := sorted(indirect - writes - {PASS_ROLE}):
-        session.out.warn(
-            "Cloud Control handlers and some services make further calls with your credentials. "
-            f"Depending on the reverted property, add: {', '.join(optional)}"
-        )
-    if revert:
-        lock = "its state record and lock" if is_cdkd else "locks/* of the control bucket, if there is one"
-        unconfirmed = "_driftwarden/unconfirmed/*" if is_cdkd else "unconfirmed/*"
-        session.out.warn(
-            f"reverts lock the stack: add s3:PutObject and s3:DeleteObject on {lock}. "
-            f"To let scans confirm slow changes, add s3:PutObject on {unconfirmed} there. "
-            "If a revert sets a role, add iam:PassRole on that role"
-        )
-    return 0
 
 
-def _iter_definition_buckets(states: list[StackState]) -> Iterator[str]:
-    for record in (record for state in states for record in state.records.values()):
+def _describe_secrets(states: Sequence[StackState]) -> Iterator[str]:
+    for state in states:
+        for secret in get_required_reads(state):
+            yield (
+                f"a dynamic reference uses {secret.name} in {secret.region} ({secret.service}): "
+                f"to compare it, allow {', '.join(secret.actions)} on that resource only"
+            )
+
+
+def _describe_assets(records: Sequence[ResourceState]) -> Iterator[str]:
+    code_buckets = set()
+    definition_buckets = set()
+    for record in records:
+        code_bucket = get_path(record.properties, "Code.S3Bucket")
+        if isinstance(code_bucket, str):
+            code_buckets.add(code_bucket)
         for name in list_s3_sources(record.resource_type):
             with suppress(ValueUnavailable):
-                yield parse_s3_location(record.properties.get(name))["Bucket"]
+                definition_buckets.add(parse_s3_location(record.properties.get(name))["Bucket"])
+
+    actions = ", ".join(ASSET_READS)
+    for bucket in sorted(code_buckets):
+        yield f"to compare function code, allow {actions} on the bucket {bucket}"
+    for bucket in sorted(definition_buckets):
+        yield f"to compare definitions, allow {actions} on the bucket {bucket}"
 
 
-def _print_permission_notes(session: CommandSession, states: list[StackState]) -> None:
-    for secret in (read for state in states for read in get_required_reads(state)):
-        session.out.warn(
-            f"a dynamic reference uses {secret.name} in {secret.region} ({secret.service}): to compare it, "
-            f"allow {', '.join(secret.actions)} on that resource only"
-        )
-    assets = (get_path(r.properties, "Code.S3Bucket") for state in states for r in state.records.values())
-    for bucket in sorted({name for name in assets if isinstance(name, str)}):
-        session.out.warn(f"to compare function code, allow {', '.join(ASSET_READS)} on the bucket {bucket}")
-    for bucket in sorted(set(_iter_definition_buckets(states))):
-        session.out.warn(f"to compare definitions, allow {', '.join(ASSET_READS)} on the bucket {bucket}")
-    for row in (row for state in states for row in state.unreadable):
-        session.out.warn(f"{row.logical_id} is skipped: {row.reason}")
-    session.out.warn("optional: to identify who made a change, allow cloudtrail:LookupEvents on *")
-    batch_reads = list_batch_actions(
-        {record.resource_type for state in states for record in state.records.values()}
-    )
-    if batch_reads:
-        session.out.warn(f"optional: to enable batch reads, allow {', '.join(batch_reads)} on *")
-    if session.store.kind == SourceKind.CDKD:
+def _describe_skipped_resources(states: Sequence[StackState]) -> Iterator[str]:
+    for state in states:
+        for row in state.unreadable:
+            yield f"{row.logical_id} is skipped: {row.reason}"
+
+
+def _describe_other_reads(records: Sequence[ResourceState], source: SourceKind) -> Iterator[str]:
+    yield "optional: to identify who made a change, allow cloudtrail:LookupEvents on *"
+    if batch_reads := list_batch_actions({record.resource_type for record in records}):
+        yield f"optional: to enable batch reads, allow {', '.join(batch_reads)} on *"
+
+    if source is SourceKind.CDKD:
         actions = ", ".join((*STACK_READ_ACTIONS, *STACK_LIST_ACTIONS))
-        session.out.warn(f"to recognize what CloudFormation stacks attach to this one, allow {actions} on *")
-        session.out.warn(
-            "a scan also reads the state: add s3:ListBucket and s3:GetObject on the state bucket"
-        )
+        yield f"to recognize what CloudFormation stacks attach to this one, allow {actions} on *"
+        yield "a scan also reads the state: add s3:ListBucket and s3:GetObject on the state bucket"
     else:
-        session.out.warn(
+        yield (
             "if there is a control bucket or a state bucket, add s3:ListBucket and s3:GetObject on it, "
             "and kms:Decrypt on its key"
         )
+
+
+def _describe_other_writes(
+    records: Sequence[ResourceState], source: SourceKind, granted: set[str]
+) -> Iterator[str]:
+    if optional := _list_indirect_actions(records) - granted - {PASS_ROLE}:
+        yield (
+            "Cloud Control handlers and some services make further calls with your credentials. "
+            f"Depending on the reverted property, add: {', '.join(sorted(optional))}"
+        )
+
+    if source is SourceKind.CDKD:
+        lock = "its state record and lock"
+        unconfirmed = "_driftwarden/unconfirmed/*"
+    else:
+        lock = "locks/* of the control bucket, if there is one"
+        unconfirmed = "unconfirmed/*"
+    yield (
+        f"reverts lock the stack: add s3:PutObject and s3:DeleteObject on {lock}. "
+        f"To let scans confirm slow changes, add s3:PutObject on {unconfirmed} there. "
+        "If a revert sets a role, add iam:PassRole on that role"
+    )
 
 
 def _build_policy(**actions: set[str]) -> dict[str, Any]:

@@ -1,1 +1,92 @@
-"""The `predeploy` command."""
+"""The `predeploy` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+import click
+
+from driftwarden.cli.help import SectionedCommand
+from driftwarden.cli.options import (
+    FormatOptions,
+    ScannerDataOptions,
+    fail_on_option,
+    ignore_file_option,
+    json_option,
+    output_option,
+    pass_options,
+    scanner_data_options,
+    stack_region_option,
+)
+from driftwarden.core.model import SeverityLevel
+
+UNDETERMINED: Final = 2
+"""Exit code if the effect of the deploy is unknown, which includes every error."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PredeployOptions(ScannerDataOptions, FormatOptions):
+    """The arguments and options of `predeploy`."""
+
+    arguments: tuple[str, ...] = field(repr=False)
+    parameters: tuple[str, ...] = field(repr=False)  # A parameter's value can be a secret.
+    tags: tuple[str, ...]
+    change_set: str | None
+    stack_region: str | None
+    output_file: Path | None
+    fail_on: SeverityLevel | None
+    ignore_file: Path | None
+
+
+@click.command(
+    cls=SectionedCommand,
+    examples={
+        "predeploy template.yaml Shop --parameters Size=2": "Check a template",
+        "predeploy Shop --change-set release-7": "Check a change set",
+        "predeploy cdk.out": "Check all stacks of a CDK app",
+        "predeploy cdk.out 'Prod/*' --format markdown -o predeploy.md": "Write a comment for a pull request",
+    },
+    exit_statuses={
+        0: "No edit is at risk.",
+        1: "The deploy may overwrite an edit, or may fail because of one.",
+        2: "The effect of the deploy could not be determined, or an error.",
+    },
+)
+@click.argument("arguments", nargs=-1, required=True, metavar="TEMPLATE|FOLDER [STACK]...")
+@click.option(
+    "--parameters",
+    multiple=True,
+    metavar="[STACK:]KEY=VALUE",
+    help="A parameter that the deploy passes; may be repeated. Others keep their deployed values.",
+)
+@click.option(
+    "--tags",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="A stack tag that the deploy passes; may be repeated.",
+)
+@click.option(
+    "--change-set", metavar="NAME", help="Check this change set. The only argument is then the stack."
+)
+@stack_region_option
+@json_option
+@click.option(
+    "--format", "output_format", type=click.Choice(["text", "json", "markdown"]), help="Default: text."
+)
+@output_option
+@fail_on_option
+@ignore_file_option
+@scanner_data_options
+@pass_options(PredeployOptions)
+def predeploy(options: PredeployOptions) -> int:
+    """Warn before a deploy overwrites an edit.
+
+    Name a template file and its stack, or the folder that `cdk synth` writes. For each finding, it prints the
+    deployed, live and new values, and what the deploy would do to the edit. Accepted and ignored findings are
+    included. It changes nothing in AWS.
+    """
+    from driftwarden.cli.commands.predeploy.run import run_predeploy
+
+    return run_predeploy(options)

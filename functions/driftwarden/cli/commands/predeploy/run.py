@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
+from driftwarden.cli.commands.predeploy import PredeployOptions
+from driftwarden.cli.commands.predeploy.new_stacks import read_new_stacks
+from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.lookup.stacks import StackSearch
-from driftwarden.cli.session import CommandSession, load_ignore_rules, load_states
+from driftwarden.cli.lookup.states import load_states
+from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, StateNotFound, UsageError
-from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import SourceKind, StackRef, StackState
-from driftwarden.predeploy.assembly import STACK_NAME, read_assembly, read_template_file, select_new_stacks
 from driftwarden.predeploy.check import check_deployment
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
 from driftwarden.predeploy.new_stack import NewStack, read_change_set
@@ -25,87 +27,44 @@ from driftwarden.state.cloudformation.api import StackApi
 _NO_SNAPSHOT: Final = "Without a snapshot, undeclared edits that an earlier deploy captured are not checked."
 
 
-def run_predeploy(session: CommandSession) -> int:
+def run_predeploy(options: PredeployOptions) -> int:
     """Run `predeploy` with its parsed arguments and options, and return the exit code."""
-    local = read_new_stacks(session.options)
-    region = session.options["stack_region"] or session.clients.region
+    if options.change_set and not options.source:
+        options = replace(options, source=SourceKind.CLOUDFORMATION)
+    session = create_session(
+        options, prints_document=options.selected_format != "text", ignore_file=options.ignore_file
+    )
+
+    local = read_new_stacks(options)
+    region = options.stack_region or session.clients.region
     session = _select_source(session, local, region)
-    return _print_check(session, _run_check(session, local, region))
-
-
-def read_new_stacks(options: Mapping[str, Any]) -> list[NewStack]:
-    """Read the local input, with the parameters and tags of the command line. It is empty for a change set.
-
-    Raises:
-        StateUnreadable: The assembly or the template is unreadable.
-        UsageError: The arguments conflict, or name a stack or a parameter that does not exist.
-    """
-    arguments, parameters, tags = options["arguments"], options["parameters"], options["tags"]
-    path, names = Path(arguments[0]), arguments[1:]
-    if parameters and any("=" in text and not Path(text).exists() for text in arguments):
-        # The error for an unknown stack or file would print the value, which can be a secret.
-        raise UsageError("Repeat --parameters before each KEY=VALUE.")
-    if options["change_set"]:
-        if names or parameters or tags or not STACK_NAME.fullmatch(arguments[0]):
-            raise UsageError(
-                "--change-set takes only the stack's name, without a file, --parameters or --tags."
-            )
-        return []
-    if path.is_dir():
-        stacks = select_new_stacks(read_assembly(path), names)
-    else:
-        stacks = [replace(read_template_file(path), name=names[0] if names else path.name.partition(".")[0])]
-        if len(names) > 1 or not STACK_NAME.fullmatch(stacks[0].name):
-            raise UsageError("Name the one stack that the template is deployed to.")
-    if tags:
-        stacks = [replace(stack, tags=_parse_pairs(tags, "--tags")) for stack in stacks]
-    for key, value in _parse_pairs(parameters, "--parameters").items():
-        stacks = _set_parameter(stacks, key, value)
-    return stacks
-
-
-def _parse_pairs(texts: Iterable[str], option: str) -> dict[str, str]:
-    pairs = [text.partition("=") for text in texts]
-    if not all(key and separator for key, separator, _ in pairs):
-        raise UsageError(f"Each value of {option} must have the form KEY=VALUE.")
-    return {key: value for key, _, value in pairs}
-
-
-def _set_parameter(stacks: Sequence[NewStack], key: str, value: str) -> list[NewStack]:
-    target, _, name = key.rpartition(":")
-    matches = [
-        target in ("", stack.name, stack.display_name)
-        and stack.template
-        and name in stack.template.parameters
-        for stack in stacks
-    ]
-    if not any(matches):
-        raise UsageError(f"--parameters: no selected stack has the parameter {format_untrusted(key)}.")
-    return [
-        replace(stack, parameters={**stack.parameters, name: value}) if is_match else stack
-        for stack, is_match in zip(stacks, matches, strict=True)
-    ]
+    predictions = _run_check(session, options, local, region)
+    return _print_check(session, options, predictions)
 
 
 def _select_source(session: CommandSession, local: Sequence[NewStack], region: str) -> CommandSession:
     """Return the session of the source that has deployed the stacks. Raises like `require_one_source`."""
-    search = StackSearch(session.with_options(regions=sorted({new.region or region for new in local})))
+    regions = sorted({new.region or region for new in local})
+    search = StackSearch(replace(session, regions=regions))
     refs: list[StackRef] = []
     for name in dict.fromkeys(new.name for new in local):
         with suppress(StateNotFound):
             refs += search.select([name], nested=False)
-    search.print_coverage(refs)
-    return search.open_session(search.require_one_source(refs, "predeploy"))
+    search.sources.print_coverage(refs)
+    return search.open_session(search.sources.require_one_source(refs, "predeploy"))
 
 
-def _run_check(session: CommandSession, local: Sequence[NewStack], region: str) -> list[StackPrediction]:
+def _run_check(
+    session: CommandSession, options: PredeployOptions, local: Sequence[NewStack], region: str
+) -> list[StackPrediction]:
     """Check the `local` stacks, or else the `--change-set`. Returns the results sorted by stack."""
-    options = session.options
-    kind, change_set = session.store.kind, options["change_set"]
-    if kind is SourceKind.CDKD and (change_set or options["tags"]):
+    kind = session.store.kind
+    change_set = options.change_set
+    if kind is SourceKind.CDKD and (change_set or options.tags):
         raise UsageError("--change-set and --tags require --source cloudformation.")
     if change_set:
-        local = [read_change_set(StackApi(session.clients, region), options["arguments"][0], change_set)]
+        local = [read_change_set(StackApi(session.clients, region), options.arguments[0], change_set)]
+
     roots: dict[StackRef, NewStack] = {}
     results: list[StackPrediction] = []
     refs: list[StackRef] = []
@@ -119,45 +78,64 @@ def _run_check(session: CommandSession, local: Sequence[NewStack], region: str) 
             ref = deployed[0]  # The given name can be an alias.
             refs += deployed
         else:
-            results.append(_describe_missing_stack(session, ref))
+            results.append(_describe_missing_stack(session, options, ref))
         if roots.setdefault(ref, new) is not new:
             raise UsageError(f"Several stacks deploy to {ref.name} in {ref.region}. Select one by its path.")
-    loaded = load_states(session, refs, raise_errors=False)
-    states = [stack for stack in loaded if isinstance(stack, StackState)]
-    results += (
-        StackPrediction(ref=stack.ref, problems=tuple(resource.reason for resource in stack.resources))
-        for stack in loaded
-        if not isinstance(stack, StackState)
-    )
-    if states:
-        settings = ScanSettings(strict=True, undeclared="drift", ignore=load_ignore_rules(session))
-        bucket = find_reports_bucket(session)
-        if bucket is None and kind is SourceKind.CDKD:
-            states = [replace(state, warnings=(*state.warnings, _NO_SNAPSHOT)) for state in states]
-        with session.out.show_progress("reading") as progress:
-            results += check_deployment(
-                roots,
-                states,
-                session.store,
-                session.clients,
-                settings=add_snapshots(session, settings, bucket),
-                redactor=session.redactor,
-                progress=progress,
-            )
+
+    results += _check_deployed(session, roots, refs)
     return sorted(results, key=lambda stack: stack.ref)
 
 
+def _check_deployed(
+    session: CommandSession, roots: Mapping[StackRef, NewStack], refs: Sequence[StackRef]
+) -> list[StackPrediction]:
+    """Scan the deployed stacks `refs`, and predict what the new versions of their `roots` would do."""
+    results = []
+    states = []
+    for stack in load_states(session, refs, raise_errors=False):
+        if isinstance(stack, StackState):
+            states.append(stack)
+        else:
+            problems = tuple(resource.reason for resource in stack.resources)
+            results.append(StackPrediction(ref=stack.ref, problems=problems))
+    if not states:
+        return results
+
+    settings = ScanSettings(strict=True, undeclared="drift", ignore=load_ignore_rules(session))
+    bucket = find_reports_bucket(session)
+    if bucket is None and session.store.kind is SourceKind.CDKD:
+        states = [replace(state, warnings=(*state.warnings, _NO_SNAPSHOT)) for state in states]
+    with session.out.show_progress("reading") as progress:
+        results += check_deployment(
+            roots,
+            states,
+            session.store,
+            session.clients,
+            settings=add_snapshots(session, settings, bucket),
+            redactor=session.redactor,
+            progress=progress,
+        )
+    return results
+
+
 def _list_deployed(session: CommandSession, root: StackRef) -> Sequence[StackRef]:
+    """Return a root stack and its nested stacks, or nothing if it is not deployed."""
     refs = session.store.select(root.name, root.region, nested=True)
-    if refs and refs[0].name not in (root.name, refs[0].lineage[-1]):
-        raise UsageError(f"{root.name} is a nested stack. Check its root stack, {refs[0].lineage[-1]}.")
+    if not refs:
+        return refs
+    found = refs[0]
+    outermost_name = found.lineage[-1]
+    if found.name not in (root.name, outermost_name):
+        raise UsageError(f"{root.name} is a nested stack. Check its root stack, {outermost_name}.")
     return refs
 
 
-def _describe_missing_stack(session: CommandSession, ref: StackRef) -> StackPrediction:
+def _describe_missing_stack(
+    session: CommandSession, options: PredeployOptions, ref: StackRef
+) -> StackPrediction:
     """A new stack passes, so first rule out that the stack was looked for in the wrong place."""
-    path, *names = session.options["arguments"]
-    is_named = names or session.options["change_set"] or Path(path).is_dir()
+    path, *names = options.arguments
+    is_named = names or options.change_set or Path(path).is_dir()
     if not is_named:  # The name is that of the template file.
         raise UsageError(
             f"There is no stack {ref.name} in {ref.region}. Name the stack after the template file."
@@ -170,10 +148,13 @@ def _describe_missing_stack(session: CommandSession, ref: StackRef) -> StackPred
     return StackPrediction(ref=ref, is_new=True)
 
 
-def _print_check(session: CommandSession, stacks: Sequence[StackPrediction]) -> int:
+def _print_check(
+    session: CommandSession, options: PredeployOptions, stacks: Sequence[StackPrediction]
+) -> int:
     """Write the result to `--output`, or else to stdout, and return the exit code."""
-    output_format, file = session.options["output_format"], session.options["output_file"]
-    status = compute_exit_code(stacks, session.options["fail_on"])
+    output_format = options.selected_format
+    file = options.output_file
+    status = compute_exit_code(stacks, options.fail_on)
     if output_format == "json":
         session.out.write_document([render_json(stacks, status)], file)
     elif output_format == "markdown":

@@ -1,1 +1,154 @@
-"""The `revert` command."""
+"""The `revert` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedGroup
+from driftwarden.cli.options import (
+    DeploymentOptions,
+    deployment_options,
+    pass_options,
+    source_option,
+    stack_region_option,
+)
+from driftwarden.core.model import SourceKind
+
+_reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
+
+
+@dataclass(frozen=True, kw_only=True)
+class RequestOptions(DeploymentOptions):
+    """The arguments and options of `revert request`."""
+
+    names: tuple[str, ...]
+    remove_undeclared: bool
+    stack_region: str | None
+    source: SourceKind | None
+    reason: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlanOptions(DeploymentOptions):
+    """The arguments and options of `revert show`."""
+
+    plan_id: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class DecisionOptions(PlanOptions):
+    """The arguments and options of `revert approve`, `revert reject` and `revert cancel`."""
+
+    reason: str
+
+
+@click.group(
+    cls=DocumentedGroup,
+    examples={
+        "revert request FINDING_ID --reason 'close the port'": "Request a revert",
+        "revert approve PLAN_ID --reason 'checked with the team'": "As a second person, approve it",
+    },
+)
+def revert() -> None:
+    """Undo edits after a second person approves.
+
+    One person requests a revert, and a second person approves its plan. Driftwarden then makes the writes.
+    This works only if you allowed reverts when you installed it. To revert with your own credentials instead,
+    use `drift --revert`.
+
+    PLAN_ID is the id that `revert request` prints. The first 12 characters are enough.
+    """
+
+
+@revert.command(
+    examples={
+        "revert request FINDING_ID --reason 'close the port'": "Revert one finding",
+        "revert request Shop --remove-undeclared --reason 'undo it'": "Revert a whole stack",
+    },
+)
+@click.argument("names", nargs=-1, required=True, metavar="ID...|[ACCOUNT/]STACK")
+@click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove what was added by hand.")
+@stack_region_option
+@source_option
+@_reason_option
+@deployment_options
+@pass_options(RequestOptions)
+def request(options: RequestOptions) -> int:
+    """Request a revert of findings, or of a whole stack.
+
+    Nothing changes until the plan is approved. The plan leaves out a write that may reopen access or lose
+    data, unless you name its finding's id. A CDK construct path in place of STACK selects that construct.
+    """
+    from driftwarden.cli.commands.revert.run import request_revert
+
+    return request_revert(options)
+
+
+@revert.command(
+    examples={"revert show PLAN_ID": "Review the writes, or follow their progress"},
+)
+@click.argument("plan_id")
+@deployment_options
+@pass_options(PlanOptions)
+def show(options: PlanOptions) -> int:
+    """Print a plan and its status."""
+    from driftwarden.cli.commands.revert.run import show_plan
+
+    return show_plan(options)
+
+
+@revert.command(
+    name="list",
+    examples={"revert list": "Find a plan's id"},
+)
+@deployment_options
+@pass_options(DeploymentOptions)
+def list_requests(options: DeploymentOptions) -> int:
+    """List the open requests and the 50 most recent ones."""
+    from driftwarden.cli.commands.revert.run import print_requests
+
+    return print_requests(options)
+
+
+@revert.command(
+    examples={"revert approve PLAN_ID --reason 'checked with the team'": "Start the revert"},
+)
+@click.argument("plan_id")
+@_reason_option
+@deployment_options
+@pass_options(DecisionOptions)
+def approve(options: DecisionOptions) -> int:
+    """Print a plan and approve all of it. In a terminal, it asks first."""
+    from driftwarden.cli.commands.revert.run import approve_plan
+
+    return approve_plan(options)
+
+
+@revert.command(
+    examples={"revert cancel PLAN_ID --reason 'not needed'": "Cancel your request"},
+)
+@click.argument("plan_id")
+@_reason_option
+@deployment_options
+@pass_options(DecisionOptions)
+def cancel(options: DecisionOptions) -> int:
+    """Cancel a request that is waiting for approval."""
+    from driftwarden.cli.commands.revert.run import cancel_request
+
+    return cancel_request(options)
+
+
+@revert.command(
+    examples={"revert reject PLAN_ID --reason 'intended edit'": "Leave the live values as they are"},
+)
+@click.argument("plan_id")
+@_reason_option
+@deployment_options
+@pass_options(DecisionOptions)
+def reject(options: DecisionOptions) -> int:
+    """Reject a plan, so that none of its writes is made."""
+    from driftwarden.cli.commands.revert.run import reject_plan
+
+    return reject_plan(options)

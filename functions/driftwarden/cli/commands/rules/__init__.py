@@ -1,1 +1,85 @@
-"""The `rules` command."""
+"""The `rules` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+import click
+
+from driftwarden.cli.help import DocumentedGroup
+from driftwarden.cli.options import ControlOptions, connection_options, deployment_option, pass_options
+
+_file_argument = click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+
+
+@dataclass(frozen=True, kw_only=True)
+class LocalFileOptions(ControlOptions):
+    """The arguments and options of `rules validate` and `rules store`."""
+
+    file: Path
+
+
+@click.group(
+    cls=DocumentedGroup,
+    examples={
+        "rules show > ignore.toml": "Download the rule file",
+        "rules store ignore.toml": "Store it after you have edited it",
+    },
+)
+def rules() -> None:
+    """Show, validate and store the rule file.
+
+    The rule file has ignore rules, severity overrides, exclusions and reminder intervals. It is stored in the
+    deployment's control bucket. To change it, save the output of `rules show`, edit it, and store it.
+
+    The ignore rules of cdkd stacks are in a second rule file, in cdkd's state bucket. Select it with
+    `--source cdkd`.
+    """
+
+
+@rules.command(
+    examples={"rules show > ignore.toml": "Download the rule file"},
+)
+@deployment_option
+@connection_options
+@pass_options(ControlOptions)
+def show(options: ControlOptions) -> int:
+    """Print the stored rule file.
+
+    Do not delete its `driftwarden-version` comment. `rules store` uses it to detect someone else's change.
+    """
+    from driftwarden.cli.commands.rules.run import show_rules
+
+    return show_rules(options)
+
+
+@rules.command(
+    examples={"rules validate ignore.toml": "Print any error with its line number"},
+)
+@_file_argument
+@deployment_option
+@connection_options
+@pass_options(LocalFileOptions)
+def validate(options: LocalFileOptions) -> int:
+    """Check a rule file, without a request to AWS."""
+    from driftwarden.cli.commands.rules.run import validate_rules
+
+    return validate_rules(options)
+
+
+@rules.command(
+    examples={"rules store ignore.toml": "Store the file that you have edited"},
+)
+@_file_argument
+@deployment_option
+@connection_options
+@pass_options(LocalFileOptions)
+def store(options: LocalFileOptions) -> int:
+    """Validate a rule file and store it.
+
+    It refuses if someone has changed the stored file since you ran `rules show`.
+    """
+    from driftwarden.cli.commands.rules.run import store_rules
+
+    return store_rules(options)

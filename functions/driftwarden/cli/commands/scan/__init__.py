@@ -1,1 +1,59 @@
-"""The `scan` command."""
+"""The `scan` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import (
+    DeploymentOptions,
+    account_option,
+    deployment_options,
+    pass_options,
+    region_filter_option,
+    source_option,
+)
+from driftwarden.core.model import SourceKind
+
+
+@dataclass(frozen=True, kw_only=True)
+class ScanOptions(DeploymentOptions):
+    """The arguments and options of `scan`."""
+
+    names: tuple[str, ...]
+    account: str
+    regions: tuple[str, ...]
+    source: SourceKind | None
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "scan": "Scan all watched stacks",
+        "scan Shop --account 444455556666": "Scan one stack of a member account",
+    },
+    exit_statuses={
+        0: "No drift.",
+        1: "Drift, or an error.",
+        2: "Something could not be compared, or a scan was skipped.",
+    },
+)
+@click.argument("names", nargs=-1, metavar="[STACK|FLEET]...")
+@account_option
+@region_filter_option
+@source_option
+@deployment_options
+@pass_options(ScanOptions)
+def scan(options: ScanOptions) -> int:
+    """Make the deployment scan now, and print the results.
+
+    Name the stacks to scan, in any account and region. Without names, all watched stacks are scanned.
+    To scan with your own credentials instead, use `drift`.
+
+    `status` shows the results at once. Alerts follow within a few minutes.
+    """
+    from driftwarden.cli.commands.scan.run import run_scan
+
+    return run_scan(options)

@@ -4,21 +4,23 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import datetime
-from fnmatch import fnmatchcase
 from functools import partial
 from itertools import chain
 from typing import Any, Final
 
-from driftwarden.cli.output.console import ConsoleOutput
-from driftwarden.cli.session import FAILED
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.scan import ScanOptions
+from driftwarden.cli.commands.scan.targets import select_targets
+from driftwarden.cli.deployment_lookup import DeploymentLookup
+from driftwarden.cli.exit_codes import FAILED
+from driftwarden.cli.invocation import get_invocation
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exit_codes import INCOMPLETE, combine_exit_codes
-from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import parse_timestamp
@@ -38,7 +40,7 @@ from driftwarden.notifications.sinks.sns import (
 )
 from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import HISTORIES, build_report_key
+from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.reports.text import format_report
@@ -62,52 +64,39 @@ class ScanResult:
     report: ScanReport | None = None
 
     def to_json(self) -> dict[str, Any]:
-        report = json.loads(self.report.to_json_bytes()) if self.report else None
+        report = None
+        if self.report:
+            report = json.loads(self.report.to_json_bytes())
         return {"name": self.name, "exitStatus": self.exit_status, "message": self.message, "report": report}
 
 
-def scan_now(deployment: Deployment, queries: Sequence[StackQuery], out: ConsoleOutput) -> int:
+def run_scan(options: ScanOptions) -> int:
     """Scan the stacks and run the fleets that match, and return the exit status.
 
     Raises:
         UsageError: A name is ambiguous, or matches nothing.
     """
-    results, watched = [], WatchedStacks(deployment.reports, deployment)
+    out = get_invocation().create_output(json=options.as_json)
+    lookup = DeploymentLookup(options.deployment, [Clients(profile=options.profile)], out.print_note)
+    deployment = lookup.find()
+    names = options.names or ("*",)
+    queries = [
+        StackQuery.parse(name, account=options.account, regions=options.regions, source=options.source)
+        for name in names
+    ]
+
+    results = []
+    watched = WatchedStacks(deployment.reports, deployment)
     with ThreadPoolExecutor(_MAX_CONCURRENT_SCANS) as pool:
-        targets = _select_targets(watched, queries)
+        targets = select_targets(watched, queries)
         for result in chain.from_iterable(pool.map(partial(_run_target, deployment, watched), targets)):
             results.append(result)
-            for line in () if out.json else _format_result(deployment, result):
-                out.print_line(line)
+            if not out.json:
+                for line in _format_result(deployment, result):
+                    out.print_line(line)
     if out.json:
         out.print_json([result.to_json() for result in results])
     return combine_exit_codes(*(result.exit_status for result in results))
-
-
-def _select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> list[StackId | FleetScanTarget]:
-    """Return the fleets to run, and the stacks that neither these nor the scan of a parent covers."""
-    stacks, fleets = set[StackId](), dict[str, FleetScanTarget]()
-    for query in queries:
-        is_plain = query == StackQuery(query.name)
-        named = {name: f for name, f in watched.fleets.items() if is_plain and fnmatchcase(name, query.name)}
-        # Only its history shows that a stack is nested in a listed one.
-        is_id = is_finding_id(query.name)
-        scanned = watched.reports.list_stacks(HISTORIES) if is_id or "~" in query.name else ()
-        found = query.select(filter(watched.find_target, (*watched.listed, *watched.discovered, *scanned)))
-        if not (found or named):
-            raise watched.build_unknown_error(query)
-        if is_id:
-            complete_id(query.name, load_history(watched.reports, found[0]).record.findings_by_id)
-        stacks, fleets = stacks.union(found), fleets | named
-
-    def has_selected_parent(stack: StackId) -> bool:
-        return not stacks.isdisjoint(stack.with_ancestors[1:])
-
-    # A fleet scans each nested stack separately. The scanner of a listed stack scans them all.
-    stacks |= set(filter(has_selected_parent, watched.discovered))
-    covered = {stack for stack, fleet in watched.discovered.items() if fleet.name in fleets}
-    covered |= set(filter(has_selected_parent, stacks)).difference(watched.discovered, watched.listed)
-    return [*sorted(stacks - covered), *fleets.values()]
 
 
 def _run_target(
@@ -116,20 +105,22 @@ def _run_target(
     try:
         if isinstance(target, FleetScanTarget):
             with translate_aws_errors("run the scan"):
-                return list(_collect_fleet_results(deployment, target, _run_fleet(deployment, target)))
+                started = _run_fleet(deployment, target)
+                return list(_collect_fleet_results(deployment, target, started))
         scanner = find_stack_scanner(watched, target)
-        body, fleet = invoke_scanner(deployment, scanner), scanner.event.get("fleet", "")
+        body = invoke_scanner(deployment, scanner)
+        fleet = scanner.event.get("fleet", "")
         return [_load_result(deployment, entry, fleet) for entry in (body, *body.get("nested", ()))]
     except DriftwardenError as error:
         return [ScanResult(name=target.name, exit_status=FAILED, message=str(error))]
 
 
 def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> ScanResult:
+    """Load the report that a scanner's response names. `fleet` is empty for a listed stack."""
     if "skipped" in body:
         return ScanResult(name=body["stack"], exit_status=INCOMPLETE, message=f"Skipped: {body['skipped']}.")
-    stored = deployment.reports.get(body["report"]) if body["report"] else None
     try:
-        report = ScanReport.parse(stored[0] if stored else b"")
+        report = ScanReport.parse(_read_report(deployment, body["report"]))
     except InvalidObjectError as error:
         raise DriftwardenError(
             f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
@@ -142,6 +133,17 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
             alert = _describe_due_alert(deployment, fleet, history.owner)
     message = " ".join([alert, *body["problems"]])
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)
+
+
+def _read_report(deployment: Deployment, key: str | None) -> bytes:
+    """Return the stored report, or no bytes if the scan stored none."""
+    if not key:
+        return b""
+    stored = deployment.reports.get(key)
+    if stored is None:
+        return b""
+    content, _etag = stored
+    return content
 
 
 def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
@@ -167,8 +169,12 @@ def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
     started = deployment.clients.single_attempt_client("stepfunctions").start_execution(
         stateMachineArn=fleet.manual_arn, input="{}"
     )
-    client, arn = deployment.clients.retrying_client("stepfunctions"), started["executionArn"]
-    while (status := client.describe_execution(executionArn=arn)["status"]) == "RUNNING":
+    client = deployment.clients.retrying_client("stepfunctions")
+    arn = started["executionArn"]
+    while True:
+        status = client.describe_execution(executionArn=arn)["status"]
+        if status != "RUNNING":
+            break
         time.sleep(_POLL_SECONDS)
     if status != "SUCCEEDED":
         raise DriftwardenError(f"The run ended as {status}. Check the execution {arn}, then redrive it.")
@@ -217,6 +223,8 @@ def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:
         warnings=tuple(report.warnings),
     )
     *details, summary = (line.text for line in format_report(results))
-    key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
-    link = [f"Report: {deployment.reports.get_location(key).uri}"] if details else []
-    return [*details, f"{summary}. {result.message}".rstrip(), *link]
+    lines = [*details, f"{summary}. {result.message}".rstrip()]
+    if details:
+        key = build_report_key(report.stack_id, report.finished_at, report.scan_id)
+        lines.append(f"Report: {deployment.reports.get_location(key).uri}")
+    return lines

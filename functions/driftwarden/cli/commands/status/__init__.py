@@ -1,1 +1,81 @@
-"""The `status` command."""
+"""The `status` command: its options and help. `run.py` does the work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import click
+
+from driftwarden.cli.help import DocumentedCommand
+from driftwarden.cli.options import (
+    FormatOptions,
+    ScannerDataOptions,
+    json_option,
+    names_argument,
+    parse_severity,
+    pass_options,
+    region_filter_option,
+    scanner_data_options,
+)
+from driftwarden.core.model import SeverityLevel
+
+
+@dataclass(frozen=True, kw_only=True)
+class StatusOptions(ScannerDataOptions, FormatOptions):
+    """The arguments and options of `status`."""
+
+    names: tuple[str, ...]
+    regions: tuple[str, ...]
+    severity: SeverityLevel | None
+    owner: str
+    show_suppressed: bool
+    output: str | None
+    """Not a `Path`, which would drop the final slash that marks a folder."""
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={
+        "status --severity high --owner payments": "List one team's high and critical findings",
+        "status 'Shop-*' --all --verbose": "Show everything about some stacks",
+        "status --format html -o drift-report/": "Save the findings as web pages",
+    },
+    exit_statuses={0: "The findings were listed, even if there is drift.", 1: "An error, or no deployment."},
+)
+@names_argument
+@region_filter_option
+@click.option(
+    "--severity",
+    type=click.Choice([level.value for level in SeverityLevel]),
+    callback=parse_severity,
+    help="Only this severity and higher.",
+)
+@click.option("--owner", default="*", metavar="PATTERN", help="Only the stacks of this owner.")
+@click.option(
+    "--all", "show_suppressed", is_flag=True, help="Also list suppressed findings, such as accepted ones."
+)
+@click.option(
+    "--format",
+    "output_format",
+    type=click.Choice(["text", "json", "csv", "html"]),
+    help="Default: text.",
+)
+@json_option
+@click.option(
+    "-o",
+    "--output",
+    type=click.Path(writable=True),
+    help="Write to a file. For html, name a FOLDER/ to also get each stack's page.",
+)
+@scanner_data_options
+@pass_options(StatusOptions)
+def status(options: StatusOptions) -> int:
+    """List the open findings of all watched stacks.
+
+    It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
+    construct paths, finding ids or account ids. --verbose adds the values that could not be compared, the
+    stacks without drift, and the stacks that are not watched.
+    """
+    from driftwarden.cli.commands.status.run import run_status
+
+    return run_status(options)

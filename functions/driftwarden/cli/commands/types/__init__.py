@@ -1,1 +1,25 @@
-"""The `types` command."""
+"""The `types` command: its arguments and help. `support.py` does the work."""
+
+from __future__ import annotations
+
+import click
+
+from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.help import DocumentedCommand
+
+
+@click.command(
+    cls=DocumentedCommand,
+    examples={"types AWS::SQS::Queue": "Check whether queues are supported"},
+)
+@click.argument("names", nargs=-1, metavar="[TYPE]...")
+def types(*, names: tuple[str, ...]) -> int:
+    """Show whether a resource type is supported.
+
+    It also lists the API operations and IAM actions that read and revert the type, and the properties that
+    are not read. It needs no credentials. Without a name, it lists the types that have special handling.
+    """
+    from driftwarden.cli.commands.types.support import print_type_support
+
+    print_type_support(names)
+    return SUCCESS

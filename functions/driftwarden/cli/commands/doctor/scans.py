@@ -1,0 +1,135 @@
+"""The `doctor` checks that the last scan of each watched stack is recent and complete."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
+from driftwarden.cli.commands.doctor.check import Check, build_failure
+from driftwarden.cli.commands.doctor.stacks import TEMPLATE_SCOPE_FIX
+from driftwarden.core.advice import format_stack_command
+from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.timestamps import parse_timestamp
+from driftwarden.core.model import SourceKind, StackId
+from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
+from driftwarden.fleet.deployment import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.storage.keys import LATEST
+from driftwarden.reports.storage.latest import load_latest_reports
+
+_DENIAL: Final = re.compile(
+    rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"
+)
+_EVENT_HISTORY_FIX: Final = "If it lasts, see docs/explanation/scans.md#busy-accounts."
+_MAX_LISTED_DENIALS: Final = 3
+
+
+def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Check]:
+    """Check a fleet's last run, and the last scan of each of its stacks."""
+    name = f"fleet {fleet.name}"
+    inventory = fleet.load_inventory(deployment.reports)
+    if inventory is None:
+        yield Check(
+            "fail", name, "No run was found.", f"Run `{deployment.format_command('scan', fleet.name)}`."
+        )
+        return
+    if inventory.gaps:
+        yield from (build_failure(name, f"{gap.source}: {gap.reason}") for gap in inventory.gaps)
+    elif inventory.members:
+        yield Check("ok", name, f"It has {len(inventory.members)} stack(s).")
+    else:
+        settings = "check `source`, `include`, `regions` and `state_prefix`"
+        fix = deployment.main.installation.advise(settings, TEMPLATE_SCOPE_FIX)
+        yield Check("warn", name, "It has no stacks.", f"To add some, {fix}.")
+
+    for marks in inventory.marks:
+        if marks.problem:
+            yield Check("warn", f"event history of {name}", marks.warning, _EVENT_HISTORY_FIX)
+
+    # A fleet that runs often scans an unchanged stack only once a day.
+    minutes = max(fleet.interval_minutes, FULL_SCAN_INTERVAL // timedelta(minutes=1))
+    daily = fleet.model_copy(update={"interval_minutes": minutes})
+    yield from _check_scans(
+        f"last scans of {name}", deployment, {m.stack_id: daily for m in inventory.members}
+    )
+
+
+def check_scanners(deployment: Deployment, scanners: Sequence[StackScanTarget]) -> Iterator[Check]:
+    """Check the last scan of each listed stack and its nested stacks.
+
+    A nested stack without a recent report is assumed to have been removed.
+    """
+    listed = {scanner.stack_id: scanner for scanner in scanners}
+    nested = {}
+    for stack, modified in deployment.reports.list_stacks(LATEST).items():
+        for ancestor in stack.with_ancestors:
+            scanner = listed.get(ancestor)
+            if scanner and not _is_overdue(modified, scanner.interval_minutes):
+                nested[stack] = scanner
+    yield from _check_scans("last scans of listed stacks", deployment, nested | listed)
+
+
+def _is_overdue(scanned: datetime, interval_minutes: int) -> bool:
+    return datetime.now(UTC) - scanned > 2 * timedelta(minutes=interval_minutes)
+
+
+def _check_scans(name: str, deployment: Deployment, targets: Mapping[StackId, ScanTarget]) -> Iterator[Check]:
+    """Yield a check for each problem, and one called `name` for all stacks without any."""
+    healthy = 0
+    for stack, report in zip(targets, load_latest_reports(deployment.reports, targets), strict=True):
+        place = stack.region
+        if stack.account != deployment.clients.account_id:
+            place += f", {stack.account}"
+        if stack.source != SourceKind.CDKD:
+            place += ", CloudFormation"
+        label = f"{stack.name} ({place})"
+
+        command = format_stack_command(deployment.main.name, "scan", stack)
+        checks = [_check_last_scan(f"last scan of {label}", report, targets[stack].interval_minutes, command)]
+        if report and not report.error:
+            checks.append(_check_permissions(f"permissions for {label}", report, command))
+        problems = [check for check in checks if check is not None]
+        yield from problems
+        if not problems:
+            healthy += 1
+    if healthy:
+        yield Check("ok", name, f"Recent and complete for {format_count(healthy, 'stack')}.")
+
+
+def _check_last_scan(
+    name: str, report: ScanReport | None, interval_minutes: int, command: str
+) -> Check | None:
+    if report is None:
+        return Check("fail", name, "No readable report was found.", f"Run `{command}`.")
+    if report.error and report.destroyed:
+        return Check(
+            "warn",
+            name,
+            "The stack was destroyed.",
+            "If it is a listed stack, deploy it again or remove its entry.",
+        )
+    if report.error:
+        return build_failure(name, f"Failed at {report.finished_at}: {report.error.message}")
+    if _is_overdue(parse_timestamp(report.finished_at), interval_minutes):
+        fix = f"Check that its schedule is enabled, then run `{command}`."
+        return Check("fail", name, f"{report.finished_at}, more than two schedule intervals ago.", fix)
+    summary = report.summary
+    message = f"{report.finished_at}, {summary.checked} of {summary.resources} resources fully checked."
+    if report.exit_status == INCOMPLETE:
+        return Check("warn", name, message, f"Run `{command}` to see the reasons.")
+    return None
+
+
+def _check_permissions(name: str, report: ScanReport, command: str) -> Check | None:
+    """Check the last scan for denied reads, which reflect SCPs, boundaries and resource policies too."""
+    denied = [entry for entry in report.uncompared if _DENIAL.search(entry.reason)]
+    if not denied:
+        return None
+    advice = " ".join(f"{entry.logical_id}: {entry.reason}" for entry in denied[:_MAX_LISTED_DENIALS])
+    if len(denied) > _MAX_LISTED_DENIALS:
+        advice += f" `{command}` lists the others."
+    return Check("fail", name, f"Reads of {len(denied)} resource(s) were denied.", advice)

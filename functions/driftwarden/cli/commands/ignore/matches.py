@@ -1,0 +1,165 @@
+"""Finds and prints the stored findings that ignore rules hide, for review before the rule file changes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+from functools import cache, partial
+from itertools import chain
+from typing import Final
+
+from driftwarden.cli.commands.ignore.author import is_written_by
+from driftwarden.cli.lookup.findings import StoredFinding
+from driftwarden.cli.output.table import format_table
+from driftwarden.cli.session import CommandSession, StateLocation
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.formatting.paths import matches_path, parse_path
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import ABSENT, ResourceState, SeverityLevel, SourceKind, StackId
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.rules.value_patterns import iter_matches
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.store import load_history
+from driftwarden.reports.display import format_difference, format_levels
+from driftwarden.reports.storage.keys import HISTORIES
+from driftwarden.reports.storage.latest import load_report_at
+from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets.findings import strip_fingerprints
+
+_COLUMNS: Final = ("severity", "account", "region", "stack", "finding", "author", "change")
+_MAX_ROWS: Final = 50
+
+
+def find_matches(
+    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], *, withdraw: bool
+) -> list[StoredFinding]:
+    """Return the open findings that the rules match, or with `withdraw` the ignored ones.
+
+    This includes the findings of stacks that use another rule file.
+    """
+
+    def search(stack: StackId) -> list[StoredFinding]:
+        history = load_history_or_warn(session, bucket, stack)
+        if history.destroyed_at:
+            return []
+        if withdraw:
+            candidates = [item for item in history.suppressed if item.state is FindingState.IGNORED]
+        else:
+            candidates = list(history.open_findings)
+
+        load_report = cache(partial(load_report_at, bucket, stack))
+        matches = []
+        for tracked in candidates:
+            if not any(_matches_location(rule, stack, tracked) for rule in rules):
+                continue
+            stored = StoredFinding(stack, history, load_report(tracked.last_seen), tracked)
+            if any(hides_finding(rule, stored) for rule in rules):
+                matches.append(stored)
+        return matches
+
+    scanned = bucket.list_stacks(HISTORIES)
+    stacks = [stack for stack in scanned if any(fnmatchcase(stack.name, rule.stack) for rule in rules)]
+    return list(chain.from_iterable(map_concurrently(search, stacks)))
+
+
+def _matches_location(rule: IgnoreRule, stack: StackId, item: TrackedFinding) -> bool:
+    """Return whether a rule can match a finding or a part of it, whatever its value."""
+    path = parse_path(item.path)
+    record = ResourceState(
+        logical_id=item.logical_id,
+        resource_type=item.type,
+        physical_id=item.physical_id,
+        properties={},
+        construct_path=item.construct_path,
+    )
+    return (
+        bool(path)
+        and fnmatchcase(stack.name, rule.stack)
+        and rule.matches_resource(record)
+        and matches_path(rule.path[: len(path)], path)
+    )
+
+
+def hides_finding(rule: IgnoreRule, stored: StoredFinding) -> bool:
+    """Return whether a rule matches a finding or a part of it. Without its report, assume that it does."""
+    if not (stored.tracked and _matches_location(rule, stored.stack, stored.tracked)):
+        return False
+    if rule.by and not is_written_by(stored, rule.by):
+        return False
+    finding = stored.finding
+    if finding is None:
+        return True
+    if not rule.max_severity.is_at_least(finding.severity.highest_level):
+        return False
+
+    # The rule's path can lead into the finding's value, for example to one key of a map.
+    inner_path = rule.path[len(finding.path) :]
+    for _, value in iter_matches(strip_fingerprints(finding.live), inner_path):
+        if inner_path and value is ABSENT:
+            continue
+        if rule.matches_live(value):
+            return True
+    return False
+
+
+def print_matches(
+    session: CommandSession, found: Sequence[StoredFinding], target: StoredFinding, *, withdraw: bool
+) -> None:
+    """List the matches that use the rule file of `target`, and warn about those that stay open."""
+    by_rule_file = group_by(found, locate_rules)
+    matches = by_rule_file.pop(locate_rules(target), [])
+
+    levels = format_levels(item.tracked.level for item in matches if item.tracked) or "none"
+    effect = "that these rules hide" if withdraw else "that this rule would hide"
+    stacks = len({item.stack for item in matches})
+    session.out.print_line(f"Findings {effect}, as of the last scans: {levels}, in {stacks:,} stack(s).")
+
+    rows = [_build_row(item, item.tracked) for item in matches if item.tracked]
+    rows.sort(key=lambda row: SeverityLevel(row["severity"]).rank)
+    session.out.print_lines(format_table(_COLUMNS, rows[:_MAX_ROWS]))
+    if len(rows) > _MAX_ROWS:
+        session.out.print_line(f"and {len(rows) - _MAX_ROWS:,} more")
+    if withdraw:
+        return
+
+    for others in by_rule_file.values():
+        first = others[0]
+        if first.finding:
+            example = first.finding.id
+        else:
+            example = first.stack.description
+        session.out.warn(
+            f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the command "
+            f"for {example}."
+        )
+
+
+def _build_row(stored: StoredFinding, tracked: TrackedFinding) -> dict[str, str]:
+    row = {
+        "severity": tracked.level,
+        "account": stored.stack.account,
+        "region": stored.stack.region,
+        "stack": stored.stack.name,
+        "finding": f"{tracked.logical_id}:{tracked.path}",
+        "author": escape_controls(tracked.author_description),
+    }
+    if finding := stored.finding:
+        row["change"] = format_difference(finding)
+    return row
+
+
+def locate_rules(stored: StoredFinding) -> StateLocation | None:
+    """Return where a stack's rule file is: beside cdkd's state, or None for the control bucket."""
+    if stored.stack.source is not SourceKind.CDKD:
+        return None
+    return stored.state_location
+
+
+def load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
+    """Return the finding history of a stack. One that is unreadable counts as empty, with a warning."""
+    stored = load_history(bucket, stack)
+    if stored.error:
+        session.out.warn(f"{stack.description} is not listed, because its finding history {stored.error}.")
+    return stored.record

@@ -1,0 +1,113 @@
+"""Prints the result of `keep`, as text or JSON."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.safe_json import dumps
+from driftwarden.core.model import ABSENT
+from driftwarden.keep.report import KeepReport, KeepResult, Status
+from driftwarden.reports.display import format_location
+
+_MAX_NAMES: Final = 10
+_LABELS: Final = {Status.PARAMETER: "needs a parameter value", Status.DECLARED: "already declared"}
+
+
+def print_keep_report(
+    out: ConsoleOutput, report: KeepReport, diff: str, source_lines: Mapping[str, str], *, is_written: bool
+) -> None:
+    """Print the diff, and what happened to each finding.
+
+    Args:
+        out: The command's output.
+        report: The results, which are already redacted.
+        diff: The redacted change to the template, if any.
+        source_lines: Where a CDK app creates each construct, by construct path.
+        is_written: Whether the template file was changed.
+    """
+    if out.json:
+        document = {
+            "findings": [_build_entry(item, source_lines) for item in report.results],
+            "parameters": dict(report.parameters),
+            "diff": diff,
+            "written": is_written,
+            "notes": list(report.notes),
+            "notCompared": list(report.not_compared),
+        }
+        out.write_document([dumps(document, indent=True) + b"\n"], None)
+        return
+
+    if diff:
+        out.write_document([f"{diff}\n".encode()], None)
+    for item in report.results:
+        out.print_lines(_format_result(item, source_lines))
+    for line in _summarize(report, is_written=is_written):
+        out.print_line(line)
+
+
+def _build_entry(item: KeepResult, source_lines: Mapping[str, str]) -> dict[str, Any]:
+    finding = item.finding
+    entry: dict[str, Any] = {
+        "id": finding.id,
+        "logicalId": finding.logical_id,
+        "path": format_path(finding.path),
+        "severity": finding.severity.level.value,
+        "status": item.status.value,
+    }
+    details = {
+        "reason": item.reason,
+        "constructPath": item.construct_path,
+        "source": _find_source_line(item, source_lines),
+        "advice": item.advice,
+    }
+    entry |= {name: text for name, text in details.items() if text}
+    if item.value is not ABSENT:
+        entry["value"] = item.value
+    return entry
+
+
+def _format_result(item: KeepResult, source_lines: Mapping[str, str]) -> Iterator[StyledLine]:
+    label = _LABELS.get(item.status, item.status)
+    style: Style = "warn" if item.status is Status.REFUSED else "good"
+    yield StyledLine(f"{label}: {format_location(item.finding)} ({item.finding.id})", style)
+
+    if item.reason:
+        yield StyledLine(f"    {item.reason}")
+    if item.construct_path:
+        yield StyledLine(f"    construct: {item.construct_path}")
+    if source := _find_source_line(item, source_lines):
+        yield StyledLine(f"    source: {source}")
+    if item.advice:
+        advice = item.advice
+        if item.value is not ABSENT:
+            advice += f": {json.dumps(item.value, ensure_ascii=False)}"
+        yield StyledLine(f"    to keep it, {advice}")
+
+
+def _find_source_line(item: KeepResult, source_lines: Mapping[str, str]) -> str | None:
+    parent_path, _, _ = item.construct_path.rpartition("/")
+    return source_lines.get(item.construct_path) or source_lines.get(parent_path)
+
+
+def _summarize(report: KeepReport, *, is_written: bool) -> Iterator[str]:
+    if not report.results:
+        yield "There is no finding to keep."
+    if report.parameters:
+        yield "Pass these parameters when you deploy. A new Default does not change an existing stack."
+        for name, value in report.parameters.items():
+            yield "  " + shlex.quote(f"{name}={value}")
+    yield from report.notes
+    if report.not_compared:
+        names = join_names(list(report.not_compared), _MAX_NAMES)
+        yield f"Edits can be missing, because these were not fully compared (see `drift`): {names}."
+    if is_written:
+        yield "The file was changed."
+    elif report.text:
+        yield "To change the file, add --write."

@@ -1,0 +1,110 @@
+"""Converts the status to table rows: dictionaries by column name. The CSV and the text both use them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.core.formatting.timestamps import format_age
+from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.fleet.report import FindingRow, FleetReport, StackRow, UnwatchedItem
+
+CSV_COLUMNS: Final = (
+    "severity",
+    "id",
+    "age",
+    "status",
+    "account",
+    "region",
+    "stack",
+    "finding",
+    "author",
+    "detail",
+    "source",
+    "owner",
+    "logicalId",
+    "type",
+    "rule",
+    "firstSeen",
+    "scannedAt",
+    "summary",
+    "reason",
+    "expected",
+    "live",
+)
+
+
+def iter_rows(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iterator[dict[str, str]]:
+    """Yield a table row per finding, then one for each stack, source or value whose drift is unknown."""
+    findings = list(report.list_findings())
+    if suppressed:
+        findings += report.list_findings(suppressed=True)
+    for stack, finding in findings:
+        yield _build_finding_row(stack, finding, report.generated_at)
+
+    for stack in report.stacks:
+        yield from _iter_stack_rows(stack, verbose=verbose)
+    if verbose:
+        for stack in report.destroyed:
+            yield _build_stack_cells(stack) | {"status": "destroyed", "detail": stack.destroyed_at}
+    for source in report.unreadable:
+        yield {"status": "not readable", "detail": f"{source.source}: {source.reason}"}
+    if verbose:
+        for item in report.unwatched:
+            yield _build_unwatched_row(item)
+
+
+def _build_finding_row(stack: StackRow, finding: FindingRow, now: str) -> dict[str, str]:
+    return _build_stack_cells(stack) | {
+        "severity": finding.severity,
+        "id": finding.id,
+        "age": format_age(finding.first_seen, now),
+        "status": finding.status,
+        "finding": finding.location,
+        "summary": finding.summary,
+        "reason": finding.reason,
+        **finding.excerpts,
+        "author": finding.author,
+        "detail": _get_detail(stack, finding),
+        "logicalId": finding.logical_id,
+        "type": finding.type,
+        "rule": finding.rule,
+        "firstSeen": finding.first_seen,
+    }
+
+
+def _get_detail(stack: StackRow, finding: FindingRow) -> str:
+    """Return the most important note about a finding, if there is one."""
+    if stack.is_excluded:
+        return f"excluded, not checked since {stack.updated_at}"
+    if finding.request:
+        return finding.request
+    if finding.suppression:
+        return finding.suppression
+    if tool := find_managing_tool(stack.stack_id.ref):
+        return f"managed by {tool.name}"
+    return ""
+
+
+def _iter_stack_rows(stack: StackRow, *, verbose: bool) -> Iterator[dict[str, str]]:
+    cells = _build_stack_cells(stack)
+    if stack.problem:
+        yield cells | {"severity": "high", "status": "not scanned", "detail": stack.problem}
+    if not verbose:
+        return
+    for gap in stack.list_gaps():
+        yield cells | {"status": "not compared", "detail": gap}
+    if not (stack.level or stack.suppressed or stack.gaps):
+        yield cells | {"status": "clean"}
+
+
+def _build_unwatched_row(item: UnwatchedItem) -> dict[str, str]:
+    cells = {"status": "not watched", "account": item.account, "region": item.region}
+    if item.kind == "stack":
+        return cells | {"stack": item.name, "source": item.source}
+    return cells | {"detail": f"{item.kind} {item.name}"}
+
+
+def _build_stack_cells(row: StackRow) -> dict[str, str]:
+    location = {"account": row.account, "region": row.region, "stack": row.stack, "source": row.source}
+    return location | {"owner": row.owner, "scannedAt": row.scanned_at}

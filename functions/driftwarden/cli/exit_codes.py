@@ -1,0 +1,11 @@
+"""Exit codes that the commands share. Those of a scan's result are in `core/exit_codes.py`."""
+
+from __future__ import annotations
+
+from typing import Final
+
+SUCCESS: Final = 0
+FAILED: Final = 1
+"""Exit code for both drift and errors, as in `cdkd drift`."""
+INTERRUPTED: Final = 130
+"""128 + SIGINT, as shells report it."""

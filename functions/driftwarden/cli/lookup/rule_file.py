@@ -1,0 +1,98 @@
+"""Loads and stores the rule file, which has the ignore rules."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from difflib import unified_diff
+from typing import Final
+
+from driftwarden.cli.lookup.sources import switch_source
+from driftwarden.cli.options import DriftAction
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
+from driftwarden.core.errors import StateBucketError, StateConflict, StateError
+from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.model import SourceKind
+from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.text_files import read_text
+from driftwarden.state.bucket import FetchedObject
+from driftwarden.state.control import ControlStore, open_control_store
+
+_DIFF_HEADER_LINES: Final = 2
+_DIFF_STYLES: Final[Mapping[str, Style]] = {"+": "added", "-": "removed"}
+
+
+def requires_control_objects(session: CommandSession) -> bool:
+    """Return whether unreadable acceptances or rules stop the command, because it could undo their values."""
+    if session.action is not DriftAction.REVERT:
+        return False
+    # Without a deployment, a role that cdkd uses may be able to read only cdkd's own keys.
+    return session.store.kind is not SourceKind.CDKD or session.deployment.is_known()
+
+
+def load_ignore_rules(session: CommandSession) -> tuple[FileRule, ...]:
+    """Load ignore rules from `--ignore-file`, or else from the stored rule file.
+
+    If the rules in the bucket cannot be read, a warning is printed and nothing is ignored, unless
+    the command `requires_control_objects`.
+
+    Raises:
+        ConfigurationError: The file is unreadable, or invalid without a valid earlier version.
+        StateError: The state bucket does not exist, or the required rules could not be read.
+    """
+    if file := session.ignore_file:
+        return parse_rules(read_text(file), str(file))
+    if session.store.control.has_bucket:
+        _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
+    try:
+        stored = session.store.control.load_rule_file().require_known()
+    except StateBucketError as error:
+        if requires_control_objects(session):
+            raise StateError(
+                f"Nothing was reverted, because the ignore rules are unknown. {error}"
+            ) from error
+        session.out.warn(f"no ignore rule is applied: {error}")
+        return ()
+    if stored.problem:
+        session.out.warn(*stored.problem)
+    return stored.rules
+
+
+def open_rule_file(session: CommandSession, kind: SourceKind) -> ControlStore:
+    """Return the store that has the rules of one source. Raises ConfigurationError without a deployment."""
+    if kind is SourceKind.CDKD or session.options.control_bucket:
+        return switch_source(session, kind).store.control
+    deployment = session.deployment.find()
+    return open_control_store(deployment.clients, deployment.get_output(CONTROL_OUTPUT))
+
+
+def print_change(session: CommandSession, old: bytes, new: bytes) -> None:
+    """Print the difference between two versions of the file."""
+    before = old.decode(errors="replace").splitlines()
+    after = new.decode(errors="replace").splitlines()
+    diff = list(unified_diff(before, after, lineterm="", n=2))
+    for line in diff[_DIFF_HEADER_LINES:]:
+        style = _DIFF_STYLES.get(line[0], "dim")
+        session.out.print_lines([StyledLine(line, style)])
+
+
+def get_rule_file_body(stored: FetchedObject | None) -> bytes:
+    """Return the content of the stored file. A file that does not exist counts as empty."""
+    if stored is None:
+        return b""
+    return stored.body
+
+
+def save_rule_file(
+    session: CommandSession, control: ControlStore, body: bytes, replaced: FetchedObject | None
+) -> None:
+    """Store a valid file. Raises StateConflict if `replaced` is no longer the stored one."""
+    etag = None
+    if replaced:
+        etag = replaced.etag
+    try:
+        control.save_rule_file(body, etag)
+    except StateConflict as error:
+        raise StateConflict(f"Nothing was stored. {error} Run the command again.") from error
+    session.out.print_line(f"Stored {control.ignore_rules_uri}. Each scan reads it.")

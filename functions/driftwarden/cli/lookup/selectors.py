@@ -1,0 +1,84 @@
+"""Finds the resources and properties that `--only` selects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from driftwarden.cli.lookup.stacks import identifies_stack
+from driftwarden.cli.lookup.states import list_logical_ids
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.construct_paths import find_selector, is_construct_path
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import is_finding_id
+from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.names import suggest_names
+from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.reports.display import format_location
+from driftwarden.scan.evaluate.finding_ids import select_findings
+from driftwarden.scan.stack import ScanSettings, scan_stacks
+
+
+def parse_selectors(
+    session: CommandSession, ref: StackRef, texts: Sequence[str], settings: ScanSettings
+) -> ResourceSelector:
+    """Parse `--only`. Finding ids and construct paths are looked up in the stack `ref`."""
+    selectors = [text for text in texts if not identifies_stack(text)]
+    if ids := list(filter(is_finding_id, texts)):
+        findings = select_findings(ids, scan_for_findings(session, ref, settings))
+        selectors += [format_location(finding) for finding in findings]
+    for text in filter(is_construct_path, texts):
+        selector = find_selector(text, session.store.get_construct_paths(ref))
+        if not selector:
+            raise UsageError(f"--only: {text} is not in {ref.name}. Select within one stack at a time.")
+        selectors.append(selector)
+    return ResourceSelector.parse(selectors)
+
+
+def scan_for_findings(session: CommandSession, ref: StackRef, settings: ScanSettings) -> Sequence[Finding]:
+    """Scan a whole stack and return its findings, in order to look up an id."""
+    state = session.store.load(ref)
+    settings = replace(settings, only=SELECT_ALL)
+    (report,) = scan_stacks([state], session.clients, settings=settings, redactor=session.redactor)
+    return report.findings
+
+
+def apply_selector(
+    only: ResourceSelector, loaded: list[StackState | StackReport]
+) -> tuple[ResourceSelector, list[StackState | StackReport]]:
+    """Match `--only` against the loaded stacks.
+
+    Returns:
+        The selector with full logical ids, and the stacks that have a selected resource or unreadable state.
+
+    Raises:
+        UsageError: A selected logical id is ambiguous, or exists in none of the stacks.
+    """
+    known: set[str] = set()
+    for stack in loaded:
+        if isinstance(stack, StackState):
+            known.update(list_logical_ids(stack))
+
+    only = only.expand(known)
+    if unknown := sorted(only.paths.keys() - known):
+        hint = suggest_names(unknown[0], sorted(known), "They have")
+        raise UsageError(f"--only: not found in any selected stack: {', '.join(unknown)}. {hint}")
+
+    return only, [stack for stack in loaded if _is_selected(stack, only)]
+
+
+def _is_selected(stack: StackState | StackReport, only: ResourceSelector) -> bool:
+    if not only or isinstance(stack, StackReport):
+        return True
+    return any(logical_id in only.paths for logical_id in list_logical_ids(stack))
+
+
+def warn_unmatched_paths(
+    session: CommandSession, only: ResourceSelector, reports: Iterable[StackReport]
+) -> None:
+    """Warn about `--only` paths that match no difference."""
+    for report in reports:
+        expanded = only.expand({resource.logical_id for resource in report.resources})
+        for text in expanded.describe_unmatched(report.findings):
+            session.out.warn(f"--only: {text}")

@@ -1,0 +1,58 @@
+"""The root command, `driftwarden`, and the list of its commands."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+import click
+
+from driftwarden.cli.commands.accept import accept
+from driftwarden.cli.commands.compare import compare
+from driftwarden.cli.commands.completion import completion
+from driftwarden.cli.commands.doctor import doctor
+from driftwarden.cli.commands.drift import drift
+from driftwarden.cli.commands.explain import explain
+from driftwarden.cli.commands.history import history
+from driftwarden.cli.commands.ignore import ignore
+from driftwarden.cli.commands.init import init
+from driftwarden.cli.commands.keep import keep
+from driftwarden.cli.commands.permissions import permissions
+from driftwarden.cli.commands.predeploy import predeploy
+from driftwarden.cli.commands.revert import revert
+from driftwarden.cli.commands.rules import rules
+from driftwarden.cli.commands.scan import scan
+from driftwarden.cli.commands.status import status
+from driftwarden.cli.commands.types import types
+from driftwarden.cli.help import SectionedGroup
+from driftwarden.version import __version__
+
+COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
+    "Find drift": (drift, predeploy),
+    "Investigate": (status, explain, history),
+    "Respond": (revert, keep, accept, ignore, scan),
+    "Operate a deployment": (init, doctor, rules),
+    "Reference and tools": (types, permissions, completion),
+}
+"""The commands that `--help` lists, by heading."""
+
+
+@click.group(
+    cls=SectionedGroup,
+    sections=COMMAND_SECTIONS,
+    context_settings={"help_option_names": ["-h", "--help"]},
+    examples={"drift Shop": "Scan the stack Shop", "status": "List the open findings of a deployment"},
+)
+@click.version_option(__version__, prog_name="driftwarden")
+def program() -> None:
+    """Find and revert drift: changes to AWS resources that no deploy made.
+
+    Driftwarden compares CloudFormation stacks, including those of the CDK and SAM, with their live resources.
+    It also supports cdkd, a tool that deploys CDK apps without CloudFormation.
+
+    `drift`, `predeploy`, `keep`, `explain` and `permissions` need only AWS credentials. To scan on a schedule
+    and get alerts, install Driftwarden in your account. That installation is called a deployment.
+    """
+
+
+program.add_command(compare)  # Hidden, so it has no section.
