@@ -48,7 +48,8 @@ def send_run_alerts(
         rows: Their current status, which shows whose histories to load.
         previous: The stacks of the previous run. One that has left may have an update that was not sent.
     """
-    now, record = sender.situation.now, state.record
+    now = sender.situation.now
+    record = state.record
     sender.send_rule_changes()
     state = claim_record(state, now, takes_over=True) or state
     owners = {row.stack_id: sender.find_owner(row.stack_id, row.owner) for row in rows}
@@ -132,9 +133,11 @@ def send_requested_alerts(batch: Mapping[str, Any], environment: FleetEnvironmen
 
 def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> FleetSender:
     now = format_timestamp(datetime.now(UTC))
-    bucket, settings = environment.bucket, environment.settings[request.fleet]
+    bucket = environment.bucket
+    settings = environment.settings[request.fleet]
     inventory = load_cached_inventory(bucket, request.fleet)
-    sender, queue = FleetSender(environment, settings, inventory, now), settings.alerts_queue or ""
+    sender = FleetSender(environment, settings, inventory, now)
+    queue = settings.alerts_queue or ""
     if request.has_rule_changes:
         sender.send_rule_changes()
     state, error = locate_alert_state(bucket, request.fleet).store_facts(lambda unchanged: unchanged)

@@ -41,7 +41,8 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     Raises:
         PublishError: An S3 request failed.
     """
-    bucket, name = environment.bucket, event.name
+    bucket = environment.bucket
+    name = event.name
     previous, corruption = load_inventory(bucket, name)
     accounts, listings, marks = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, accounts)
@@ -117,7 +118,8 @@ def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence
 
     Each line of the list has the `bucket`, the file's `key` and the prefix for the `results`.
     """
-    build_key, deadline = partial(build_run_key, event.name, event.run), compute_deadline(event)
+    build_key = partial(build_run_key, event.name, event.run)
+    deadline = compute_deadline(event)
     stacks = [build_stack_path(scan.member.stack_id) for group in groups for scan in group]
     bucket.put(build_key("requested.json"), dumps({"deadline": deadline, "stacks": stacks}))
 

@@ -92,7 +92,8 @@ def collect_listings(
         return accounts, dict(zip(sources, shard.listings, strict=True)), shard.marks
     bucket = environment.bucket
     accounts = _load_accounts(bucket, event)
-    sources, marks = resolve_sources(event, environment, accounts), []
+    sources = resolve_sources(event, environment, accounts)
+    marks = []
     failed = StackListing((), {"": "The step that lists it failed. Check the log of the fleet function."})
     listings = dict.fromkeys(sources, failed)
     for number in event.shards:
@@ -115,7 +116,8 @@ def resolve_sources(
 
 def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, str]:
     """Return the stored inventory, and a message if it is corrupt. A missing or corrupt one is empty."""
-    key, empty = build_fleet_key(fleet, "inventory.json"), StackInventory(fleet=fleet)
+    key = build_fleet_key(fleet, "inventory.json")
+    empty = StackInventory(fleet=fleet)
     if (body := bucket.get_body(key)) is None:
         return empty, ""
     try:
@@ -194,7 +196,8 @@ def _read_marks(
     event: FleetEvent, listings: Mapping[StateSource, StackListing], previous: StackInventory, deadline: float
 ) -> list[RegionMarks]:
     """Read the event history of each region that has stacks, and of those that log global services."""
-    timeout, stored = deadline - time.monotonic(), {(m.account, m.region): m for m in previous.marks}
+    timeout = deadline - time.monotonic()
+    stored = {(m.account, m.region): m for m in previous.marks}
     clients = {s.account: create_discovery_clients(s.role_arn, event.name, timeout) for s in listings}
     # The keys in a state bucket name any region. Without marks, its stacks are scanned fully.
     known = set(get_default_clients().list_known_regions("cloudtrail"))

@@ -48,4 +48,6 @@ def compute_metrics(
 
 
 def _compute_age_hours(timestamp: str, now: datetime) -> float:
-    return max((now - parse_timestamp(timestamp)).total_seconds() / _SECONDS_PER_HOUR, 0) if timestamp else 0
+    if not timestamp:
+        return 0
+    return max((now - parse_timestamp(timestamp)).total_seconds() / _SECONDS_PER_HOUR, 0)

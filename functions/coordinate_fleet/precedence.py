@@ -37,4 +37,6 @@ class Precedence:
 
 
 def _get_location(account: str, kind: SourceKind, bucket: str | None, prefix: str) -> tuple[str, ...]:
-    return (account, bucket or f"cdkd-state-{account}", prefix) if kind == SourceKind.CDKD else (account,)
+    if kind == SourceKind.CDKD:
+        return account, bucket or f"cdkd-state-{account}", prefix
+    return (account,)

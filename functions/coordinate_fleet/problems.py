@@ -36,7 +36,8 @@ def track_discovery(
     if denied := [gap for gap in gaps if gap.denied_region]:
         found.append(_describe_denied_regions(denied, run, now))
     notices = [*_describe_unselected(changes.unselected)]
-    notices += [Notice(kind="corruptObject", message=corruption)] if corruption else []
+    if corruption:
+        notices.append(Notice(kind="corruptObject", message=corruption))
     return state.add_notices(notices).track_problems(found, lambda p: p.key not in (_UNSCANNED, CHAT), now)
 
 

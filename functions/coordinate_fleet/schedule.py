@@ -55,7 +55,8 @@ def plan_scans(
     event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
-    now, deadline = datetime.now(UTC), time.monotonic() + _MAX_LOAD_SECONDS
+    now = datetime.now(UTC)
+    deadline = time.monotonic() + _MAX_LOAD_SECONDS
     can_skip = event.settings.is_frequent and is_scheduled_request(event.execution_input)
     destroyed = {member.stack_id for member in changes.destroyed}
     marks: dict[str, dict[str, RegionMarks]] = defaultdict(dict)
@@ -64,7 +65,9 @@ def plan_scans(
         marks[found.account][found.region] = found
 
     def plan_scan(member: FleetMember) -> DueScan | None:
-        is_destroyed, since, services = member.stack_id in destroyed, member.due_since, None
+        is_destroyed = member.stack_id in destroyed
+        since = member.due_since
+        services = None
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
         if time.monotonic() < deadline and (history := _load_history(bucket, member.stack_id)):
             # The last scan announces the deletion, so it is repeated until that is sent.
@@ -84,7 +87,8 @@ def plan_scans(
 
     members = interleave((*changes.destroyed, *changes.discovered), lambda member: member.account)
     scans = [scan for scan in map_concurrently(plan_scan, members) if scan]
-    due, inventory = {scan.member.stack_id: scan.member.due_since for scan in scans}, changes.inventory
+    due = {scan.member.stack_id: scan.member.due_since for scan in scans}
+    inventory = changes.inventory
     update = {
         "members": [m.model_copy(update={"due_since": due.get(m.stack_id, "")}) for m in inventory.members],
         "destroyed": [scan.member for scan in scans if scan.is_destroyed],
@@ -151,13 +155,16 @@ def flag_missed_scans(
     A stack that was left over counts as missed once it has waited for several runs.
     """
     stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
-    now, run = format_timestamp(datetime.now(UTC)), json.loads(stored[0]) if stored else {}
+    now = format_timestamp(datetime.now(UTC))
+    run = json.loads(stored[0]) if stored else {}
     expected = set(run["stacks"] if now <= run.get("deadline", "") else ())
     started = format_timestamp(parse_timestamp(event.started))
     limit = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
-    flagged, waiting = [], set()
+    flagged = []
+    waiting = set()
     for row in rows:
-        member, problem = members[row.stack_id], ""
+        member = members[row.stack_id]
+        problem = ""
         if row.updated_at < started and (member.is_unlisted or build_stack_path(row.stack_id) in expected):
             problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
         elif row.updated_at < member.due_since and has_elapsed(member.due_since, now, limit):

@@ -72,10 +72,13 @@ class FleetSender:
 
     def find_owner(self, stack: StackId, owner: str) -> str:
         """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
-        owner, known = owner or self._owners.get(stack, ""), self._owners_by_account[stack.account]
+        owner = owner or self._owners.get(stack, "")
+        known = self._owners_by_account[stack.account]
         if len(known) < _OWNERS_PER_ACCOUNT:
             known.add(owner)
-        return owner if owner in known and self._has_topic(owner) else ""
+        if owner in known and self._has_topic(owner):
+            return owner
+        return ""
 
     def load_updates(self, stacks: Iterable[StackId]) -> list[Update]:
         """Return the updates of the stacks that no earlier call has loaded."""
@@ -117,7 +120,8 @@ class FleetSender:
             loaded.add(None)
         situation = replace(situation, loaded=loaded)
         outcome = self._report(deliver(scope, updates, situation, self._context))
-        failed, done = outcome.unsent | self._unreadable, set(map(build_stack_path, self._considered))
+        failed = outcome.unsent | self._unreadable
+        done = set(map(build_stack_path, self._considered))
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
 
         def update(state: AlertState) -> AlertState:
@@ -187,7 +191,9 @@ class FleetSender:
         except PublishError as error:
             logger.warning("%s", error)
             return None
-        return StoredReport(document, self._bucket.get_location(key)) if document else None
+        if not document:
+            return None
+        return StoredReport(document, self._bucket.get_location(key))
 
     def _report(self, outcome: DeliveryOutcome[R]) -> DeliveryOutcome[R]:
         report_missing_subscriber([outcome], self._context.deployment)

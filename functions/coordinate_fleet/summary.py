@@ -47,9 +47,11 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     Raises:
         PublishError: An S3 or SNS request failed. Alerts that were not sent stay due.
     """
-    bucket, name = environment.bucket, event.name
+    bucket = environment.bucket
+    name = event.name
     (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
-    key, members = build_fleet_key(name, "latest.json"), {m.stack_id: m for m in inventory.members}
+    key = build_fleet_key(name, "latest.json")
+    members = {m.stack_id: m for m in inventory.members}
     rows, previous = load_fleet_rows(bucket, key, members, now)
     rows = [
         row

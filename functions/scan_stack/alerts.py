@@ -32,7 +32,9 @@ def send_alerts(
     Returns:
         The outcome for the stack, with the errors of the deliveries for its account and its rule files.
     """
-    event, history, now = context.event, scan.history, format_timestamp(datetime.now(UTC))
+    event = context.event
+    history = scan.history
+    now = format_timestamp(datetime.now(UTC))
     if event.fleet and history.is_saved:
         return DeliveryOutcome(scope=history, errors=[*rules.errors, *_queue(context, history.record, rules)])
     # A fleet can send only what is stored, so its scanner delivers a history that is not.
@@ -58,7 +60,8 @@ def send_alerts(
 
 def _queue(context: ScanContext, history: FindingHistory, rules: RecordedRules) -> list[str]:
     """Ask for a delivery, unless this scan belongs to a run. If that fails, the next run delivers."""
-    event, has_rules = context.event, bool(rules.stored and rules.stored.record.pending_notices)
+    event = context.event
+    has_rules = bool(rules.stored and rules.stored.record.pending_notices)
     request = AlertRequest(
         fleet=event.fleet, stacks=[build_stack_path(context.stack)], has_rule_changes=has_rules
     )
@@ -74,7 +77,9 @@ def _deliver_account(
     context: ScanContext, scan: StoredScan, situation: Situation, sender: SenderContext
 ) -> list[DeliveryOutcome[AccountRecord]]:
     """Store and deliver one problem for all listed stacks whose role cannot be assumed."""
-    document, role_arn, account = scan.report.document, context.event.role_arn, context.stack.account
+    document = scan.report.document
+    role_arn = context.event.role_arn
+    account = context.stack.account
     if not (role_arn and situation.has_account_record):
         return []
     problem = Problem(
@@ -90,7 +95,8 @@ def _deliver_account(
     found = [problem] if document.is_role_denied else []
     # The role may work for one stack and not for another, for example in another region.
     has_recovered = scan.had_failed and not document.error
-    key, copies = build_account_key(role_arn), build_corrupt_prefix(context.stack)
+    key = build_account_key(role_arn)
+    copies = build_corrupt_prefix(context.stack)
     record, error = locate_record(context.bucket, key, AccountRecord(), copies).store_facts(
         lambda old: old.track_problems(found, lambda _: has_recovered, situation.now)
     )

@@ -46,7 +46,8 @@ def describe_failure(context: ScanContext, error: Exception) -> Comparison:
 
 def build_report(context: ScanContext, report: StackReport, *, is_partial: bool = False) -> ScanReport:
     """Return the redacted report of a scan that ends now."""
-    metadata, scanner = context.metadata, context.metadata.scanner
+    metadata = context.metadata
+    scanner = context.metadata.scanner
     if context.event.fleet and scanner and scanner.has_gate and not _allows_revert(context, report):
         metadata = replace(metadata, scanner=scanner.model_copy(update={"has_gate": False}))
     if is_partial:
@@ -60,7 +61,8 @@ def _allows_revert(context: ScanContext, report: StackReport) -> bool:
     # Imported lazily: the scanners of listed stacks do not need it.
     from driftwarden.fleet.reverts import is_protected, is_role_missing
 
-    event, environment = context.event, context.environment
+    event = context.event
+    environment = context.environment
     if is_protected(event.ref, environment.deployment):
         return False
     # Only a scan with findings spends requests on a member account's role.
@@ -73,5 +75,7 @@ def get_owner(context: ScanContext, state: StackState | None) -> str | None:
     """Return the `Comparison.owner`. Without a `state`, an owner tag is unknown."""
     event = context.event
     if state is None:
-        return None if event.owner_tag else event.owner
+        if event.owner_tag:
+            return None
+        return event.owner
     return (get_owner_from_tag(state, event.owner_tag) if event.owner_tag else "") or event.owner or ""

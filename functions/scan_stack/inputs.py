@@ -30,10 +30,13 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
     If the rules could not be recorded, the history keeps its earlier ones, so that it still reveals the
     change, and a fleet's next run scans the stack.
     """
-    event, started, minutes = context.event, context.metadata.started, context.event.scan_interval_minutes
+    event = context.event
+    started = context.metadata.started
+    minutes = context.event.scan_interval_minutes
     if event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
-    file, has_rules = rules.file, not rules.errors
+    file = rules.file
+    has_rules = not rules.errors
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
         revision=state.origin.etag if has_rules else "",

@@ -58,7 +58,8 @@ def collect_unsaved(
     previous: UnsavedUpdates, scan: StoredScan, alerts: DeliveryOutcome[FindingHistory]
 ) -> UnsavedUpdates:
     """Return what the next scan must add to the history. `previous` is what this scan had to add."""
-    history, notices = scan.history.record, previous.notices if scan.report.document.is_partial else ()
+    history = scan.history.record
+    notices = previous.notices if scan.report.document.is_partial else ()
     findings = {}
     if not scan.history.is_saved:
         findings = {finding.key: finding for finding in previous.findings}

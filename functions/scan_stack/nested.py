@@ -74,7 +74,8 @@ def scan_with_nested(root: StackRef, scan: StackScan, excluded: Collection[str])
     Raises:
         DriftwardenError: A scan failed. The remaining stacks were still scanned.
     """
-    pending, seen = deque([root]), {root}
+    pending = deque([root])
+    seen = {root}
     responses: list[dict[str, Any]] = []
     errors: list[DriftwardenError] = []
     while pending:

@@ -85,7 +85,9 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHist
 
 def check_scan_needed(context: ScanContext) -> None:
     """Raise `ScanSkipped` if the run is out of time, or the stack's events keep showing nothing new."""
-    event, bucket, stack = context.event, context.bucket, context.stack
+    event = context.event
+    bucket = context.bucket
+    stack = context.stack
     if event.touched and not event.changes_queue:
         raise ScanSkipped(reason="change events are disabled for this stack")
     if event.deadline and context.metadata.started > event.deadline:
@@ -102,7 +104,8 @@ def check_scan_needed(context: ScanContext) -> None:
 def skip_scan(context: ScanContext, skipped: ScanSkipped) -> dict[str, Any]:
     """Return the response for a skipped scan. Raises `PublishError` if it cannot be queued again."""
     logger.info("Scan skipped: %s", skipped.reason)
-    event, reason = context.event, redactor.sanitize_text(skipped.reason)
+    event = context.event
+    reason = redactor.sanitize_text(skipped.reason)
     response = {"stack": context.stack.name, "region": context.stack.region, "skipped": reason}
     if skipped.retry_later and event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         postpone(event, event.touched, event.changes_queue)

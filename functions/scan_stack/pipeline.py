@@ -75,7 +75,8 @@ def run_scan(
         StateError: The state is missing or unusable.
         ConfigurationError: The credentials or the role do not work.
     """
-    event, remaining = context.event, context.invocation.remaining
+    event = context.event
+    remaining = context.invocation.remaining
     deadline = time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
     state_clients = create_state_clients(event)
     store = _open_store(context, state_clients)
@@ -121,9 +122,11 @@ def run_scan(
     lock = store.get_lock_status(event.ref)
     report = replace(report, during_deployment=report.during_deployment or lock.activity)
     postpone_if_deploying(event, report.during_deployment)
-    report = omit_correct_values(report, redactor) if report.during_deployment else report
+    if report.during_deployment:
+        report = omit_correct_values(report, redactor)
     reverts, warnings = loading_reverts.result()
-    warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),) if rule_file.problem else ()
+    if rule_file.problem:
+        warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
     problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
     report = replace(
         report, corrupt_objects=tuple(filter(None, problems)), warnings=(*report.warnings, *warnings)
@@ -176,12 +179,15 @@ def _load_marks(bucket: ReportBucket, fleet: str) -> list[RegionMarks]:
     # Imported lazily: most scans read no event history.
     from runtime.inventory_cache import load_cached_inventory
 
-    return load_cached_inventory(bucket, fleet).marks if fleet else []
+    if not fleet:
+        return []
+    return load_cached_inventory(bucket, fleet).marks
 
 
 def _open_store(context: ScanContext, state_clients: Clients) -> StackSource:
     """Return the source of the event's stack."""
-    event, environment = context.event, context.environment
+    event = context.event
+    environment = context.environment
     storage = IndexStorage(get_default_clients(), environment.reports_bucket, state_clients.account_id)
     return open_source(
         event.ref.source,

@@ -67,6 +67,6 @@ def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRul
         file = control.load_rule_file()
     except DriftwardenError as error:
         return RecordedRules(errors=(log_error(error),))
-    return (
-        record_rules(context, control, file, has_stack_rules=False) if is_cdkd else RecordedRules(file=file)
-    )
+    if is_cdkd:
+        return record_rules(context, control, file, has_stack_rules=False)
+    return RecordedRules(file=file)

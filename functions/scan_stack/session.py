@@ -39,7 +39,9 @@ def create_state_clients(event: ScanEvent) -> Clients:
     only the read-only role itself limits the session for a CloudFormation stack.
     """
     is_cdkd = event.ref.source == SourceKind.CDKD
-    return create_action_clients(event, *_STATE_READ_ACTIONS) if is_cdkd else _create_clients(event, "")
+    if is_cdkd:
+        return create_action_clients(event, *_STATE_READ_ACTIONS)
+    return _create_clients(event, "")
 
 
 def create_resource_clients(
@@ -82,5 +84,6 @@ def create_action_clients(event: ScanEvent, *actions: str) -> Clients:
 
 
 def _create_clients(event: ScanEvent, policy: str) -> Clients:
-    own, name = get_default_clients(event.region), build_session_name("scan", event.stack)
+    own = get_default_clients(event.region)
+    name = build_session_name("scan", event.stack)
     return own.assume_role(event.role_arn, session_policy=policy, session_name=name)

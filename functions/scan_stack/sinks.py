@@ -33,8 +33,10 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
     Returns:
         The scan, with what the sinks received and their problems in its history.
     """
-    history, document = scan.history, scan.report.document
-    results, now = _send_to_sinks(context, comparison, scan), document.finished_at
+    history = scan.history
+    document = scan.report.document
+    results = _send_to_sinks(context, comparison, scan)
+    now = document.finished_at
     failures = {name: log_error(result.problem) for name, result in results.items() if result.problem}
     if scan.page_error:
         failures[_PAGE] = scan.page_error
@@ -44,7 +46,8 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
     try:
         write_events(context.bucket, SCAN_LOG, context.stack, logged)
     except PublishError as error:
-        errors, logged = [*errors, log_error(error)], {}
+        errors = [*errors, log_error(error)]
+        logged = {}
 
     def update(record: FindingHistory) -> FindingHistory:
         pending = {name: body for name, body in record.pending_events.items() if name not in logged}
@@ -70,7 +73,9 @@ def _is_about_sink(problem: Problem) -> bool:
 def _send_to_sinks(
     context: ScanContext, comparison: Comparison, scan: StoredScan
 ) -> Mapping[str, DeliveryResult]:
-    event, document, clients = context.event, scan.report.document, get_default_clients()
+    event = context.event
+    document = scan.report.document
+    clients = get_default_clients()
     if not (event.security_hub or event.event_bus):
         return {}
     # Imported lazily: most stacks have no sinks.

@@ -65,7 +65,9 @@ def store_scan(
         nested: Names to add to the history's nested stacks.
         unsaved: What the previous scan could not save.
     """
-    bucket, document, errors = context.bucket, comparison.document, list[str]()
+    bucket = context.bucket
+    document = comparison.document
+    errors = list[str]()
     latest_notices = None
     # Unsaved notices wait for a full scan, whose alert shows the whole stack.
     if not document.is_partial:

@@ -47,7 +47,8 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
 
 def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
     """Return one of the report's findings as a new one of the history."""
-    proof, identifiers = finding.evidence, document.get_identifiers(finding)
+    proof = finding.evidence
+    identifiers = document.get_identifiers(finding)
     return _create_finding(
         document,
         finding.logical_id,
@@ -91,11 +92,14 @@ def _build_excerpts(finding: Finding) -> dict[str, str]:
     path = add_target(path, get_target(finding.path))
     sides = zip(SIDES, values, format_excerpt_pair(*values), strict=True)
     excerpts = {name: text for name, value, text in sides if value is not ABSENT}
-    return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)} if path else {}
+    if not path:
+        return {}
+    return excerpts | {"path": shorten_middle(format_path(path), MAX_EXCERPT_LENGTH)}
 
 
 def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fields: Any) -> TrackedFinding:
-    now, key = document.finished_at, compute_finding_key(document.stack_id, logical_id, path)
+    now = document.finished_at
+    key = compute_finding_key(document.stack_id, logical_id, path)
     return TrackedFinding(
         key=key,
         logical_id=logical_id,

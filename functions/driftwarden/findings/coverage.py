@@ -38,7 +38,8 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
 
     A gap that the user can clear is alerted as an incomplete scan instead, and leaves the coverage as it was.
     """
-    document, records = evidence.document, evidence.inputs.records
+    document = evidence.document
+    records = evidence.inputs.records
     if document.error or document.during_deployment:
         return history
     if document.state and document.state.failed_status:
@@ -119,7 +120,8 @@ def _digest(path: Path) -> str:
 
 
 def _is_lost(path: Path, before: str, after: str) -> bool:
-    compared, uncompared = _COMPARED + _digest(path), _UNCOMPARED + _digest(path)
+    compared = _COMPARED + _digest(path)
+    uncompared = _UNCOMPARED + _digest(path)
     return after.count(compared) < before.count(compared) and after.count(uncompared) > before.count(
         uncompared
     )

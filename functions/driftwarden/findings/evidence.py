@@ -125,7 +125,9 @@ class ScanEvidence:
     def get_suppression(self, finding: TrackedFinding, state: FindingState) -> Suppression | None:
         """Return the redacted rule or acceptance that closed a finding with this state, if any."""
         kind = _SUPPRESSIONS.get(state)
-        return self._find_suppressions(finding).get(kind) if kind else None
+        if not kind:
+            return None
+        return self._find_suppressions(finding).get(kind)
 
     def find_routine(self, finding: TrackedFinding) -> Finding | None:
         """Return the routine change that the scan reports in place of a finding, if any."""
@@ -147,7 +149,9 @@ class ScanEvidence:
         if self.document.during_deployment or self._has_changing_owner(finding):
             # A running deployment saves incomplete states, and may still roll back.
             return None
-        return self._check_departure(finding, end) if end.remains_live and not end.note else end
+        if end.remains_live and not end.note:
+            return self._check_departure(finding, end)
+        return end
 
     def _find_hidden_end(self, finding: TrackedFinding) -> FindingEnd | None:
         """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
@@ -173,7 +177,9 @@ class ScanEvidence:
         note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
         if (key := (finding.logical_id, finding.physical_id)) not in self._deleted:
             self._deleted[key] = self.inputs.is_deleted(finding)
-        return FindingEnd(end.state) if self._deleted[key] else end._replace(note=note)
+        if self._deleted[key]:
+            return FindingEnd(end.state)
+        return end._replace(note=note)
 
     def _find_reported(self, finding: TrackedFinding) -> Iterator[Finding]:
         return self._findings.find(finding.logical_id, finding.type, parse_path(finding.path))
@@ -191,7 +197,8 @@ class ScanEvidence:
 
     def _has_changing_owner(self, finding: TrackedFinding) -> bool:
         """Return whether a deployment is running in another stack that attaches to the finding's property."""
-        record, stacks = self.inputs.records.get(finding.logical_id), self.inputs.other_stacks
+        record = self.inputs.records.get(finding.logical_id)
+        stacks = self.inputs.other_stacks
         path = parse_path(finding.path)
         owners = find_foreign_attachments(record, str(path[0]), stacks) if record and path else ()
         return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
@@ -222,8 +229,11 @@ def digest_live_value(value: Any) -> str:
 def _get_enclosing_value(value: Any, path: Path) -> Any:
     """Return the value at a path, or the list or text that the path leads into."""
     for step in path:
-        value = value.get(step) if isinstance(value, Mapping) else value
-    return value if path else None
+        if isinstance(value, Mapping):
+            value = value.get(step)
+    if path:
+        return value
+    return None
 
 
 def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:

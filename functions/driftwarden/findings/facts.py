@@ -100,7 +100,9 @@ class FactRecord(VersionedModel):
         }
         current = {problem.key: _continue_problem(stored.get(problem.key), problem) for problem in found}
         problems = list((stored | ended | current).values())
-        return self if problems == self.problems else self.model_copy(update={"problems": problems})
+        if problems == self.problems:
+            return self
+        return self.model_copy(update={"problems": problems})
 
 
 class AccountRecord(FactRecord):

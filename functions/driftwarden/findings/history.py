@@ -137,7 +137,8 @@ class FindingHistory(FactRecord, StackFieldsMixin):
 
     def is_open_or_unsent(self, finding: TrackedFinding) -> bool:
         """Return whether a finding is open, or a subscriber or sink has not received its end."""
-        sent, revisions = self.sent.alerts.get(finding.revisions.id), finding.revisions
+        sent = self.sent.alerts.get(finding.revisions.id)
+        revisions = finding.revisions
         fingerprints = {sink[finding.key] for sink in self.sent.sinks.values() if finding.key in sink}
         is_unsent = revisions.values and (
             not sent or sent.level or sent.revision < revisions.values[-1].revision

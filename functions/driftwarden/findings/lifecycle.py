@@ -61,7 +61,8 @@ def apply_scan(
     """
     document = evidence.document
     before = move_findings(before, document)
-    now, max_hold = document.finished_at, MAX_DEFERRAL - evidence.inputs.next_scan_within
+    now = document.finished_at
+    max_hold = MAX_DEFERRAL - evidence.inputs.next_scan_within
     previous = {finding.key: finding for finding in before.findings}
     seen = {
         finding.key: _update_present(previous.get(finding.key), finding, now, before)
@@ -156,7 +157,9 @@ def detect_destroyed(document: ScanReport, history: FindingHistory) -> ScanRepor
     if not (document.error and document.is_state_missing and history.state_uri):
         return document
     is_same_place = document.source is not SourceKind.CDKD or history.state_uri in document.error.message
-    return document.model_copy(update={"destroyed": True}) if is_same_place else document
+    if not is_same_place:
+        return document
+    return document.model_copy(update={"destroyed": True})
 
 
 def _iter_reported(document: ScanReport, previous: Mapping[str, TrackedFinding]) -> Iterator[TrackedFinding]:
@@ -281,7 +284,9 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence, now: str) -
         # Its resource is back in the stack, and the scan has proof.
         end = evidence.inputs.ends.get(previous.key)
         is_settled = end and end.state is not previous.state and not end.remains_live
-        return replace(previous, remains_live=False) if is_settled else previous
+        if not is_settled:
+            return previous
+        return replace(previous, remains_live=False)
     if (end := evidence.find_end(previous)) is None:
         # An unchecked finding may be unchanged, so it keeps its age, and an ignored one stays ignored.
         update["state"] = FindingState.UNKNOWN if previous.is_open else previous.state
@@ -319,7 +324,8 @@ def _stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvide
 
 def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
     """List the accepted and ignored findings. One that the scan could not check stays in the list."""
-    document, previous = evidence.document, {finding.key: finding for finding in before.suppressed}
+    document = evidence.document
+    previous = {finding.key: finding for finding in before.suppressed}
     origins = {finding.key: finding for finding in before.open_findings} | previous
     findings = {
         k: f for k, f in previous.items() if not evidence.was_compared(f.logical_id, parse_path(f.path))
@@ -330,7 +336,8 @@ def _list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Tra
             findings[key] = replace(previous[key], last_seen=document.finished_at)
         if reported.suppression and reported.suppression.is_exception:
             finding = convert_finding(reported, document)
-            origin, is_rule = origins.get(key, finding), reported.suppression.kind is SuppressionKind.RULE
+            origin = origins.get(key, finding)
+            is_rule = reported.suppression.kind is SuppressionKind.RULE
             finding = _keep_author(finding, origins.get(key), before)
             findings[key] = replace(
                 _keep_evidence(finding, origins.get(key)),

@@ -124,7 +124,9 @@ class Revisions:
     @property
     def current(self) -> ConfirmedValue | None:
         """The last confirmed value, unless its end was confirmed too."""
-        return self.values[-1] if self.values and self.values[-1].revision == self.number else None
+        if self.values and self.values[-1].revision == self.number:
+            return self.values[-1]
+        return None
 
     def find_edit(self, revision: int) -> Edit | None:
         """Return the edit of a revision, unless it is old or has another cause, such as a deploy."""
@@ -231,7 +233,9 @@ class TrackedFinding:
     def description(self) -> str:
         """One sentence about what was found. Without a `summary`, it has the path and the reason."""
         if not self.type:
-            return "the scan failed" if self.logical_id == SCAN_FAILURE_ID else "not everything was compared"
+            if self.logical_id == SCAN_FAILURE_ID:
+                return "the scan failed"
+            return "not everything was compared"
         return self.summary or summarize_path(self.type, parse_path(self.path), self.rule, self.reason)
 
     @property
@@ -241,7 +245,9 @@ class TrackedFinding:
     @property
     def last_ended_at(self) -> str:
         """When it last closed, even if it is open again; "" if it never did."""
-        return self.ended_before if self.is_open else self.since
+        if self.is_open:
+            return self.ended_before
+        return self.since
 
     @property
     def is_confirmed(self) -> bool:
@@ -258,7 +264,9 @@ class TrackedFinding:
     def end_reason(self) -> str:
         """Why the finding closed, in words; empty if it is open or the `undeclared` setting hides it."""
         if self.state is FindingState.RESOLVED and not self.type:
-            return "the scan works again" if self.logical_id == SCAN_FAILURE_ID else "no gap needs action"
+            if self.logical_id == SCAN_FAILURE_ID:
+                return "the scan works again"
+            return "no gap needs action"
         if self.suppression:
             return format_suppression(self.suppression)
         return self.end_note or END_REASONS.get(self.state, "")

@@ -57,9 +57,12 @@ def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> T
         proof.is_unchanged or (has_redacted_value(finding.digest, reported) and not proof.has_new_hash)
     ):
         return finding
-    current, moved = finding.revisions.current, replace(finding, digest=identify_value(reported))
+    current = finding.revisions.current
+    moved = replace(finding, digest=identify_value(reported))
     is_confirmed = current and current.digest == finding.digest
-    return restate_value(moved, digest=moved.digest) if is_confirmed else moved
+    if not is_confirmed:
+        return moved
+    return restate_value(moved, digest=moved.digest)
 
 
 def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:

@@ -102,8 +102,6 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         if is_announced or suppression.managed_by or suppression.author:
             return ""
         return format_suppression(suppression)
-    return (
-        ""
-        if finding.severity.level is level
-        else f"lowered to {finding.severity.level} by a severity override"
-    )
+    if finding.severity.level is level:
+        return ""
+    return f"lowered to {finding.severity.level} by a severity override"

@@ -32,14 +32,16 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
         if f.key in history.logged
     } | {f.key: f for f in history.suppressed if not history.destroyed_at}
     current = findings | suppressed | {key: f for key, f in findings.items() if f.is_open}
-    logged, lines = {}, defaultdict(list)
+    logged = {}
+    lines = defaultdict(list)
     for key, finding in current.items():
         logged[key] = last = history.logged.get(key, "")
         if finding.is_open or key in suppressed or not last or last.startswith(EventType.OPENED):
             logged[key] = _format_marker(finding)
             for time, event in _derive_events(finding, last, history.updated_at):
                 lines[time[:10]].append(_format_line(history, finding, time, event))
-    pending, number = dict(history.pending_events), history.event_batches + bool(lines)
+    pending = dict(history.pending_events)
+    number = history.event_batches + bool(lines)
     for day, body in ((day, "".join(group)) for day, group in lines.items()):
         # The digest keeps the name unique if the history, and with it the number, is lost.
         pending[f"{day}/{number:08}-{hashlib.sha256(body.encode()).hexdigest()[:16]}"] = body
@@ -49,7 +51,9 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
 def _get_status(finding: TrackedFinding) -> EventType:
     if finding.state in SUPPRESSED_STATES:
         return EventType(finding.state.value)
-    return EventType.OPENED if finding.is_open else EventType.ENDED
+    if finding.is_open:
+        return EventType.OPENED
+    return EventType.ENDED
 
 
 def _format_marker(finding: TrackedFinding) -> str:
@@ -61,7 +65,8 @@ def _format_marker(finding: TrackedFinding) -> str:
 def _derive_events(finding: TrackedFinding, last: str, now: str) -> Iterator[tuple[str, EventType]]:
     """Yield the time and type of each event between the marker `last` and the finding's present state."""
     marker = _format_marker(finding)
-    status, was_never_open = _get_status(finding), finding.suppression and finding.first_seen == finding.since
+    status = _get_status(finding)
+    was_never_open = finding.suppression and finding.first_seen == finding.since
     is_same_status = last.split()[:1] == marker.split()[:1]
     is_same_value = last.split()[:2] == marker.split()[:2]
     if not last and not was_never_open:

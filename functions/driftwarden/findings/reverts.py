@@ -25,11 +25,13 @@ def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHis
     Returns:
         A copy in which confirmed findings are closed as reverted, and overdue reverts have a notice.
     """
-    document, reverts = evidence.document, evidence.inputs.unconfirmed_reverts
+    document = evidence.document
+    reverts = evidence.inputs.unconfirmed_reverts
     if not reverts:
         return history
     settled = {revert.id for revert in reverts}.intersection(history.settled_reverts)
-    findings, notices = history.findings, []
+    findings = history.findings
+    notices = []
     for revert in reverts:
         if revert.id in settled or document.started_at < revert.applied_at:
             continue
@@ -47,7 +49,9 @@ def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHis
 def _credit_revert(finding: TrackedFinding, revert: UnconfirmedRevert) -> TrackedFinding:
     is_resolved = finding.state is FindingState.RESOLVED and finding.since >= revert.applied_at
     is_same = finding.logical_id == revert.logical_id and overlaps(parse_path(finding.path), [revert.path])
-    return replace(finding, state=FindingState.REVERTED) if is_resolved and is_same else finding
+    if is_resolved and is_same:
+        return replace(finding, state=FindingState.REVERTED)
+    return finding
 
 
 def _build_notice(revert: UnconfirmedRevert, finding: Finding) -> Notice:

@@ -83,7 +83,8 @@ class RuleRecord(FactRecord):
 
 def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
     """Return the history with the rules that can apply to the stack, and those that the scan used."""
-    inputs, document = evidence.inputs, evidence.document
+    inputs = evidence.inputs
+    document = evidence.document
     if inputs.rules is None:
         return history
     rules = [rule for rule in inputs.rules if fnmatchcase(document.stack, rule.stack)]
@@ -102,7 +103,9 @@ def describe_rule(rule: FileRule) -> str:
 def rate_removal(description: str) -> SeverityLevel:
     """Return the severity of removing a rule. Without an override, its findings can fall to any level."""
     match = re.match(r"rate \S+ as (critical|high|medium) ", description)
-    return SeverityLevel(match[1]) if match else SeverityLevel.LOW
+    if match:
+        return SeverityLevel(match[1])
+    return SeverityLevel.LOW
 
 
 def _format_rule(rule: FileRule) -> str:

@@ -65,7 +65,9 @@ class LeaseAcquired:
     @property
     def unsaved(self) -> UnsavedUpdates:
         """What an earlier scan could not save."""
-        return self.previous.unsaved if self.previous else NOTHING_UNSAVED
+        if not self.previous:
+            return NOTHING_UNSAVED
+        return self.previous.unsaved
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -167,7 +169,8 @@ def _build_expired_lease(unsaved: UnsavedUpdates) -> _StoredLease:
 
 
 def _parse_lease(body: bytes, stack: StackId, now: datetime) -> _StoredLease:
-    lease, latest_expiry = _StoredLease.parse(body), format_timestamp(now + _MAX_DURATION)
+    lease = _StoredLease.parse(body)
+    latest_expiry = format_timestamp(now + _MAX_DURATION)
     if lease.expires_at > latest_expiry or not has_valid_keys(stack, lease.unsaved.findings):
         raise InvalidObjectError(body)
     return lease

@@ -52,7 +52,8 @@ def is_scan_due(history: FindingHistory, revision: str, now: str) -> bool:
 
 def track_schedule(before: FindingHistory, after: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
     """Return `after` with the fields that decide when the stack is scanned next."""
-    document, inputs = evidence.document, evidence.inputs
+    document = evidence.document
+    inputs = evidence.inputs
     update: dict[str, object]
     if not document.is_partial:
         expiries = [

@@ -28,7 +28,8 @@ def convert_findings(content: Any) -> Any:
 
 def _convert_finding(finding: dict[str, Any], sent: dict[str, Any]) -> dict[str, Any]:
     """Revision 0 is the value that was alerted. The next scan numbers any other value."""
-    key, revisions = finding["key"], {"id": finding["key"]}
+    key = finding["key"]
+    revisions = {"id": finding["key"]}
     for sink, fingerprint in finding.get("delivered", {}).items():
         sent["sinks"].setdefault(sink, {})[key] = fingerprint
     if alerted := finding.get("alerted"):

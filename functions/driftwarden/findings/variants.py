@@ -23,7 +23,8 @@ def digest_variant(finding: Finding, document: ScanReport) -> str:
         names += map(str, finding.path[1:2])  # A script can give the child another name in each stack.
     text = format_json([finding.path, finding.live])
     for name in sorted(filter(None, names), key=len, reverse=True):
-        text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text) if name in text else text
+        if name in text:
+            text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text)
     return digest_live_value(text)[:16]
 
 

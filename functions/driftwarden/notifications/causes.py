@@ -129,14 +129,18 @@ class Update:
 
 def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
     """Return the cause of a finding in its present state."""
-    kind, rule, is_over = "drift", finding.rule, False
+    kind = "drift"
+    rule = finding.rule
+    is_over = False
     if is_transient:
         kind = "ended"
     elif finding.state in SUPPRESSED_STATES:
-        kind, rule = "accepted", finding.state.value
+        kind = "accepted"
+        rule = finding.state.value
     elif not finding.is_open:
         # The heading of a cause has the reason of its first finding.
-        kind, is_over = "ended", not finding.remains_live
+        kind = "ended"
+        is_over = not finding.remains_live
         rule = finding.state.value + (finding.end_note if is_over else "")
     elif not finding.type:
         kind = "failed" if finding.logical_id == SCAN_FAILURE_ID else "incomplete"

@@ -48,7 +48,9 @@ class Message:
 
 def group_updates(route: Route, owner: str, updates: Iterable[Update]) -> list[Message]:
     """Return the messages that together have each update once, most severe first."""
-    selected, counts, overflow = [], Counter[str](), dict[str, list[Update]]()
+    selected = []
+    counts = Counter[str]()
+    overflow = dict[str, list[Update]]()
     for message in sorted(_group_by_cause(route, owner, list(updates)), key=lambda message: message.rank):
         account, *others = {update.stack.account if update.stack else "" for update in message.updates}
         counts[account] += not others
@@ -70,7 +72,9 @@ def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator
     def get_key(update: Update) -> object:
         if update.stack in deleted:
             return "deleted"
-        return stacks[update.cause] if update.is_about_stack else update.cause.kind
+        if update.is_about_stack:
+            return stacks[update.cause]
+        return update.cause.kind
 
     for key, group in group_by(updates, get_key).items():
         is_single = len({update.stack for update in group}) == 1 and group[0].stack is not None

@@ -73,7 +73,9 @@ class Situation:
     def get_interval(self, period: str) -> timedelta:
         """Return the time between the reminders of an `Update.period`."""
         level = _LEVELS.get(period)
-        return self.reminders.get(level, REMINDER_INTERVALS[level]) if level else WEEK
+        if not level:
+            return WEEK
+        return self.reminders.get(level, REMINDER_INTERVALS[level])
 
     def alerts_every_scan(self, update: Update) -> bool:
         """Return whether the rule file sets `every-scan` for an update's severity."""
@@ -125,7 +127,9 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     news += urgent_news
 
     rules = _Rules(sent, situation, news, still_open)
-    due, silent, held = list[Update](), list[Update](), list[Update]()
+    due = list[Update]()
+    silent = list[Update]()
+    held = list[Update]()
     for update in news:
         if grouping := rules.find_silence(update):
             # The account's problem has its own reminders and its own end.
@@ -191,7 +195,8 @@ class _Rules:
     def __init__(
         self, sent: SentRecord, situation: Situation, news: Sequence[Update], still_open: Sequence[Update]
     ) -> None:
-        self._sent, self._situation = sent, situation
+        self._sent = sent
+        self._situation = situation
         self._is_between_runs = bool(situation.fleet) and not situation.is_run
         live = (u for u in (*news, *still_open) if u.cause.is_metadata and u.cause.kind == "drift")
         self._open_metadata = {*situation.open_metadata, *((u.owner, u.cause.topic) for u in live)}
@@ -217,7 +222,9 @@ class _Rules:
             return ""
         is_spread = update.change == "new" and update.stack not in self._situation.initial_stacks
         is_partial_end = cause.kind == "ended" and (update.owner, cause.topic) in self._open_metadata
-        return "reminder" if is_spread or is_partial_end else ""
+        if is_spread or is_partial_end:
+            return "reminder"
+        return ""
 
     def find_hold(self, update: Update) -> Hold | None:
         """Return why an update must wait."""
@@ -236,7 +243,9 @@ class _Rules:
             return Hold.NEXT_RUN
         last_sent = self._sent.recent_causes.get(compute_id(*update.cause))
         is_recent = last_sent and not has_elapsed(last_sent, situation.now, CAUSE_INTERVAL)
-        return Hold.SAME_CAUSE if is_recent else None
+        if not is_recent:
+            return None
+        return Hold.SAME_CAUSE
 
     def _is_known_metadata(self, update: Update) -> bool:
         key = compute_id(update.owner, update.cause.topic)
@@ -246,7 +255,9 @@ class _Rules:
 def _build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Situation) -> Iterator[Message]:
     def get_period(update: Update) -> str:
         is_every_scan = situation.alerts_every_scan(update) and update.status.grouping != "inventory"
-        return update.cause.level.value if is_every_scan else update.period
+        if is_every_scan:
+            return update.cause.level.value
+        return update.period
 
     by_owner = group_by(updates, lambda update: update.owner)
     items = {(update.owner, get_period(update), update.status.at) for update in updates}

@@ -77,7 +77,8 @@ def format_subject(level: str, kind: str, name: str, summary: Headline | str, lo
         summary: What happened. It is cut only to leave room for a long name.
         location: The stack's region, if any, after its account where that is needed.
     """
-    head, place = f"{level.upper()} [{kind}] ", f" {location}: " if location else ": "
+    head = f"{level.upper()} [{kind}] "
+    place = f" {location}: " if location else ": "
     name = _NESTED_STACK_NAME.sub(r"\1", name)
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
     headline = Headline(summary) if isinstance(summary, str) else summary

@@ -130,7 +130,8 @@ class EventBridgeSink(Sink):
 
 
 def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> FindingDetail:
-    finding, tracked = update.finding, update.tracked
+    finding = update.finding
+    tracked = update.tracked
     identifiers = defaultdict(str, document.get_identifiers(finding))
     return FindingDetail(
         key=tracked.key,

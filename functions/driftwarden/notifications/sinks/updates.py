@@ -48,11 +48,13 @@ def iter_pending_updates(
     finding pending again, for sinks that expire findings.
     """
     history = close_if_destroyed(stored.record)
-    delivered, closed = history.sent.sinks.get(sink_name, {}), (f for f in history.findings if not f.is_open)
+    delivered = history.sent.sinks.get(sink_name, {})
+    closed = (f for f in history.findings if not f.is_open)
     reported = {document.get_key(finding): finding for finding in document.findings}
     # A sink that receives the end of an unsaved finding would not hear of its return.
     for finding in (*history.open_findings, *(closed if stored.is_saved else ())):
-        last, fingerprint = delivered.get(finding.key, ""), _compute_fingerprint(finding, refresh_period)
+        last = delivered.get(finding.key, "")
+        fingerprint = _compute_fingerprint(finding, refresh_period)
         if fingerprint == last or finding.revisions.pending_since or not (finding.is_open or _is_open(last)):
             continue
         is_in_report = finding.is_open and finding.type
@@ -75,7 +77,8 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
     """
     if not any(delivered.values()):
         return history
-    keys, stored = {finding.key for finding in history.findings}, history.sent.sinks
+    keys = {finding.key for finding in history.findings}
+    stored = history.sent.sinks
     sinks = {
         name: {key: text for key, text in {**stored.get(name, {}), **new}.items() if key in keys}
         for name, new in delivered.items()
