@@ -53,11 +53,11 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
 
 def _is_deleted(event: ScanEvent, finding: TrackedFinding) -> bool:
     """Return whether AWS confirms that the resource of a finding is gone."""
-    seen = finding.observation or Observation()
+    seen = finding.evidence.observation or Observation()
     record = ResourceState(
         logical_id=finding.logical_id,
         resource_type=finding.type,
-        physical_id=finding.physical_id,
+        physical_id=finding.resource.physical_id,
         properties=seen.references or {},
         provisioned_by=seen.provisioned_by,
     )

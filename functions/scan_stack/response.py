@@ -31,7 +31,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     if has_failed:
         raise PublishError("; ".join(errors))
     scanned = (finding for finding in history.open_findings if document.covers(finding.logical_id))
-    is_open = any(finding.is_drift and finding.revisions.current for finding in scanned)
+    is_open = any(finding.assessment.is_drift and finding.revisions.current for finding in scanned)
     response = {
         "stack": document.stack,
         "region": document.region,

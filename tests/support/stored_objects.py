@@ -49,6 +49,8 @@ def add_unknown_fields(value: Any) -> Any:
         return value.model_copy(update=parts | {UNKNOWN_FIELD: [1]})
     if is_dataclass(value) and not isinstance(value, type):
         parts = {field.name: add_unknown_fields(getattr(value, field.name)) for field in fields(value)}
+        if type(value).__module__ == "driftwarden.findings.parts":  # These are no JSON objects of their own.
+            return replace(value, **parts)
         return replace(value, **parts | {"unknown_fields": {UNKNOWN_FIELD: [1]}})
     if isinstance(value, dict):
         return {key: add_unknown_fields(item) for key, item in value.items()}

@@ -145,14 +145,14 @@ def _merge_items(new: Any, old: Any) -> Any:
 
 
 def _merge_part(new: Any, old: Any) -> Any:
-    """Merge two models, or two dataclasses with an `unknown_fields` attribute."""
+    """Merge two models, or two dataclasses. A dataclass keeps its own in `unknown_fields`, if it has any."""
     if isinstance(new, ExtensibleModel):
         changed = _merge_children(vars(new), vars(old)) | old.model_extra
         if not changed:
             return new
         return new.model_copy(update=changed)
     changed = _merge_children(_get_fields(new), _get_fields(old))
-    if old.unknown_fields:
+    if getattr(old, "unknown_fields", None):
         changed["unknown_fields"] = old.unknown_fields
     if not changed:
         return new

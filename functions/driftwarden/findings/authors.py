@@ -75,11 +75,13 @@ class _AuthorTracker:
         if self._source is None or reported is None or not self._needs_author(finding, reported):
             return finding
         author = self._source.find(reported)
-        earlier_role = finding.author and finding.author.confirmed_role
+        earlier_role = ""
+        if earlier := finding.attribution.author:
+            earlier_role = earlier.confirmed_role
         if finding.is_open and earlier_role and earlier_role != author.confirmed_role:
             # A late record shows another writer, and the value may have had no alert.
             finding = add_value(finding, finding)
-        return replace(finding, author=author)
+        return replace(finding, attribution=replace(finding.attribution, author=author))
 
     def _needs_author(self, finding: TrackedFinding, reported: Finding) -> bool:
         if reported.trusted_roles:
@@ -91,7 +93,7 @@ class _AuthorTracker:
     def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:
         """Return the edit of the last revision, unless it is an end such as a deploy or an acceptance."""
         revisions = finding.revisions
-        edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.since)
+        edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.timeline.since)
         if _has_numbered_value(finding):
             return self._describe_live_value(finding, edit)
 
@@ -100,9 +102,9 @@ class _AuthorTracker:
             return None
         edit = replace(edit, level=earlier[-1].level)
         # Who undid an edit matters only if a tool made it.
-        if self._source and finding.observation and earlier[-1].possible_role:
+        if self._source and finding.evidence.observation and earlier[-1].possible_role:
             path = parse_path(finding.path)
-            author = self._source.find_new(finding.logical_id, path, finding.observation.expected)
+            author = self._source.find_new(finding.logical_id, path, finding.evidence.observation.expected)
             edit = replace(edit, author=author)
         return edit
 
@@ -120,7 +122,7 @@ class _AuthorTracker:
 
     def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Return the edit of an open finding's value with what this scan knows. Rules can have changed."""
-        edit = replace(edit, digest=finding.digest, author=finding.author)
+        edit = replace(edit, digest=finding.digest, author=finding.attribution.author)
         if reported := self._reported.get(finding.key):
             edit = replace(edit, level=reported.severity.highest_level, trusted_roles=reported.trusted_roles)
         if edit.trusted_roles and edit.author is None:

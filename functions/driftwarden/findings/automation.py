@@ -58,7 +58,7 @@ class EditReview:
     def __init__(self, finding: TrackedFinding, sent: SentAlert | None, now: str) -> None:
         self._finding = finding
         self._revisions = finding.revisions
-        self._sent = sent or SentAlert(revision=0, at=finding.first_seen)
+        self._sent = sent or SentAlert(revision=0, at=finding.timeline.first_seen)
         self._now = now
         self._unsent = [edit for edit in self._revisions.edits if edit.revision > self._sent.revision]
 

@@ -17,10 +17,18 @@ from driftwarden.findings.evidence import digest_live_value, identify_value
 from driftwarden.findings.gaps import digest_gaps
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
+    NO_RESOURCE_TYPE,
     SCAN_FAILURE_ID,
     FindingState,
     Revisions,
     TrackedFinding,
+)
+from driftwarden.findings.parts import (
+    Assessment,
+    ResourceNames,
+    Timeline,
+    TrackedEvidence,
+    ValueDetails,
 )
 from driftwarden.findings.variants import digest_variant, list_other_accounts
 from driftwarden.reports.display import SIDES, sort_findings
@@ -33,51 +41,72 @@ def extract_findings(document: ScanReport) -> Iterator[TrackedFinding]:
     """Yield the report's unsuppressed findings as new ones, and one for a failed or incomplete scan."""
     if document.destroyed:
         return
-    create_placeholder = partial(_create_finding, document, level=SeverityLevel.HIGH, type="")
+    create_scan_health = partial(_create_finding, document, level=SeverityLevel.HIGH, type=NO_RESOURCE_TYPE)
+
     if document.error is not None:
         cause = document.error.error_class
-        yield create_placeholder(SCAN_FAILURE_ID, digest=digest_live_value(cause), rule=cause)
+        assessment = Assessment(rule=cause, release=__version__)
+        yield create_scan_health(SCAN_FAILURE_ID, digest=digest_live_value(cause), assessment=assessment)
         return
-    if uncompared := [[r.logical_id, r.cause] for r in document.resources if is_incomplete(r)]:
-        digest = digest_live_value(uncompared)
-        gaps = digest_gaps(document.resources)
-        yield create_placeholder(COVERAGE_GAP_ID, digest=digest, variant=digest, gaps=gaps)
-    yield from (convert_finding(finding, document) for finding in sort_findings(document.findings))
+
+    if incomplete := list(filter(is_incomplete, document.resources)):
+        digest = digest_live_value([[resource.logical_id, resource.cause] for resource in incomplete])
+        yield create_scan_health(
+            COVERAGE_GAP_ID,
+            digest=digest,
+            value=ValueDetails(variant=digest, gaps=digest_gaps(document.resources)),
+            assessment=Assessment(release=__version__),
+        )
+
+    for finding in sort_findings(document.findings):
+        yield convert_finding(finding, document)
 
 
 def convert_finding(finding: Finding, document: ScanReport) -> TrackedFinding:
     """Return one of the report's findings as a new one of the history."""
-    proof = finding.evidence
     identifiers = document.get_identifiers(finding)
     return _create_finding(
         document,
         finding.logical_id,
         format_path(finding.path),
-        level=finding.severity.level,
-        digest=identify_value(finding),
         type=finding.resource_type,
         masked_id=finding.masked_id,
-        construct_path=identifiers.get("constructPath", ""),
-        physical_id=identifiers.get("physicalId", ""),
         kind=finding.kind,
-        revertible=finding.revertible,
-        is_drift=counts_as_drift(finding, document.policy),
-        expectation=proof and proof.expectation,
-        observation=proof
-        and replace(
-            proof.observation,
-            built_in_level=finding.severity.built_in_level,
-            is_provisional=bool(document.during_deployment),
-        ),
-        rule=finding.severity.rule,
-        reason=finding.severity.reason,
-        summary=summarize_finding(finding),
-        excerpts=_build_excerpts(finding),
-        variant=digest_variant(finding, document),
-        other_accounts=list_other_accounts(finding, document.account),
-        awaits_deployment=finding.awaits_deployment,
-        from_snapshot=proof.from_snapshot if proof else finding.source is Source.SNAPSHOT,
+        level=finding.severity.level,
+        digest=identify_value(finding),
         suppression=finding.suppression,
+        resource=ResourceNames(
+            construct_path=identifiers.get("constructPath", ""), physical_id=identifiers.get("physicalId", "")
+        ),
+        value=ValueDetails(
+            summary=summarize_finding(finding),
+            excerpts=_build_excerpts(finding),
+            variant=digest_variant(finding, document),
+            other_accounts=list_other_accounts(finding, document.account),
+        ),
+        assessment=Assessment(
+            rule=finding.severity.rule,
+            reason=finding.severity.reason,
+            release=__version__,
+            is_drift=counts_as_drift(finding, document.policy),
+            revertible=finding.revertible,
+            awaits_deployment=finding.awaits_deployment,
+        ),
+        evidence=_convert_evidence(finding, document),
+    )
+
+
+def _convert_evidence(finding: Finding, document: ScanReport) -> TrackedEvidence:
+    evidence = finding.evidence
+    if evidence is None:
+        return TrackedEvidence(from_snapshot=finding.source is Source.SNAPSHOT)
+    observation = replace(
+        evidence.observation,
+        built_in_level=finding.severity.built_in_level,
+        is_provisional=bool(document.during_deployment),
+    )
+    return TrackedEvidence(
+        expectation=evidence.expectation, observation=observation, from_snapshot=evidence.from_snapshot
     )
 
 
@@ -105,11 +134,7 @@ def _create_finding(document: ScanReport, logical_id: str, path: str = "", **fie
         logical_id=logical_id,
         path=path,
         state=FindingState.NEW,
-        first_seen=now,
-        last_seen=now,
-        since=now,
-        scan_id=document.scan_id,
-        release=__version__,
+        timeline=Timeline(first_seen=now, last_seen=now, since=now, scan_id=document.scan_id),
         revisions=Revisions(id=digest_live_value([key, document.scan_id])[:12]),
         **fields,
     )

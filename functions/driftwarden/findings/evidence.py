@@ -113,7 +113,7 @@ class ScanEvidence:
 
     def confirms_end(self, finding: TrackedFinding) -> bool:
         """Return whether this scan confirms that a closed finding is absent, or is still ignored."""
-        lacks_snapshot = finding.from_snapshot and self.document.snapshot_reset
+        lacks_snapshot = finding.evidence.from_snapshot and self.document.snapshot_reset
         is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
         if finding.state is FindingState.IGNORED:
             return is_ignored
@@ -175,7 +175,7 @@ class ScanEvidence:
     def _check_departure(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
         """A deployment can retain the resource that it removes or replaces, or fail to delete it."""
         note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
-        if (key := (finding.logical_id, finding.physical_id)) not in self._deleted:
+        if (key := (finding.logical_id, finding.resource.physical_id)) not in self._deleted:
             self._deleted[key] = self.inputs.is_deleted(finding)
         if self._deleted[key]:
             return FindingEnd(end.state)

@@ -43,18 +43,20 @@ def follow_gaps(
     if previous is None or not previous.is_open:
         return found
     # Release 0.5.0 stored no `gaps`. The digests of the two findings then decide.
-    has_new_gap = bool(previous.gaps) and not set(found.gaps).issubset(previous.gaps)
+    has_new_gap = bool(previous.value.gaps) and not set(found.value.gaps).issubset(previous.value.gaps)
     if document.is_partial:
         if not has_new_gap:
             return None
-        found = replace(found, gaps=tuple(sorted({*previous.gaps, *found.gaps})))
+        all_gaps = tuple(sorted({*previous.value.gaps, *found.value.gaps}))
+        found = replace(found, value=replace(found.value, gaps=all_gaps))
     confirmed = previous.revisions.current
-    if confirmed is None or not previous.gaps:
+    if confirmed is None or not previous.value.gaps:
         return found
     if not has_new_gap:
         return replace(found, digest=confirmed.digest)
     if document.during_deployment:
         # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
-        return replace(found, digest=digest_live_value(found.gaps), gaps=previous.gaps)
+        value = replace(found.value, gaps=previous.value.gaps)
+        return replace(found, digest=digest_live_value(found.value.gaps), value=value)
     # The earlier digest is included, so that a gap which was cleared is news when it returns.
-    return replace(found, digest=digest_live_value([confirmed.digest, found.gaps]))
+    return replace(found, digest=digest_live_value([confirmed.digest, found.value.gaps]))

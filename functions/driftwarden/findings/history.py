@@ -1,6 +1,6 @@
 """The stored finding history of a stack."""
 
-from typing import Annotated, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -10,10 +10,12 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.model import FindingState, TrackedFinding, has_valid_keys
+from driftwarden.findings.stored_finding import StoredTrackedFinding
 from driftwarden.findings.upgrade import convert_findings
 from driftwarden.reports.document import Notice, ScannerInfo
-from driftwarden.reports.records import Record
 
+OTHER_RESOURCES: Final = ""
+"""The key in `FindingHistory.read_at` for all resources without an entry of their own."""
 _EventsName = Annotated[str, Field(pattern=r"^\d{4}-\d\d-\d\d/[0-9a-f-]+$")]
 
 
@@ -47,7 +49,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
             those that were never open. Each has its `suppression`.
         updated_at: End of the last scan, full or partial.
         scanned_at: End of the last full scan.
-        read_at: Start of the last scan that compared a resource, by logical id. The key "" is the default.
+        read_at: Start of the last scan that compared a resource, by logical id.
         recheck_at: When the listed side effects of a deployment must be checked again, or "".
         rules: Descriptions of the rule file's rules for this stack, by digest; None until first read.
         used_rules: Ids of the rules that matched in the stack (see `rules.py`).
@@ -83,8 +85,8 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     scanned_at: Timestamp | Literal[""] = ""
     read_at: dict[str, Timestamp | Literal[""]] = Field(default={})
     recheck_at: Timestamp | Literal[""] = ""
-    findings: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
-    suppressed: list[Annotated[TrackedFinding, Record()]] = Field(default=[])
+    findings: list[StoredTrackedFinding] = Field(default=[])
+    suppressed: list[StoredTrackedFinding] = Field(default=[])
     state_uri: str = ""
     destroyed_at: Timestamp | Literal[""] = ""
     failed_status: str = ""
@@ -120,7 +122,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
 
     def get_read_time(self, logical_id: str) -> str:
         """Return the start of the last scan that compared a resource, or "" if that is unknown."""
-        return self.read_at.get(logical_id, self.read_at.get("", ""))
+        return self.read_at.get(logical_id, self.read_at.get(OTHER_RESOURCES, ""))
 
     def get_id(self, finding: TrackedFinding) -> str:
         """Return the id that names one of the findings in commands."""
@@ -149,14 +151,14 @@ class FindingHistory(FactRecord, StackFieldsMixin):
         """List the findings on resources that are open or suppressed, or whose resource may return."""
         departed = (FindingState.REMOVED, FindingState.REPLACED)
         # In release 0.4.0, the snapshot adopted an accepted value, and the finding had no observation.
-        accepted = {finding.key for finding in self.suppressed if finding.observation}
+        accepted = {finding.key for finding in self.suppressed if finding.evidence.observation}
         findings = {
             finding.key: finding
             for finding in (*self.findings, *self.suppressed, *self.open_findings)
             if finding.is_open
             or finding.state is FindingState.IGNORED
             or finding.key in accepted
-            or (finding.remains_live and finding.state in departed)
+            or (finding.closure.remains_live and finding.state in departed)
         }
         return [finding for finding in findings.values() if finding.type]
 

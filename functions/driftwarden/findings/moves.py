@@ -9,6 +9,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.evidence import has_redacted_value, identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, Revisions, TrackedFinding
+from driftwarden.findings.parts import (
+    Closure,
+)
 from driftwarden.findings.revisions import restate_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK
@@ -32,7 +35,7 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
         f.key: _close(f, moved[f.key], document) if f.key in moved else f for f in history.findings
     } | {finding.key: finding for finding in moved.values()}
     # Release 0.4.0 stored an accepted finding without an observation, so no evidence names its key.
-    unobserved = {f.key for f in history.suppressed if not f.observation}
+    unobserved = {f.key for f in history.suppressed if not f.evidence.observation}
     reported |= {key: f for f in document.findings if (key := document.get_key(f)) in unobserved}
     suppressed = [_move(f, reported[f.key], document) if f.key in reported else f for f in history.suppressed]
     renamed = {
@@ -69,9 +72,8 @@ def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport)
     return replace(
         finding,
         state=FindingState.REMOVED,
-        since=document.finished_at,
-        end_note=f"it continues on {moved.logical_id} under another id",
-        remains_live=False,
+        timeline=replace(finding.timeline, since=document.finished_at),
+        closure=Closure(end_note=f"it continues on {moved.logical_id} under another id"),
         suppression=None,
         revisions=Revisions(),
     )

@@ -27,7 +27,7 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
     findings = {finding.key: finding for finding in close_if_destroyed(history).findings}
     # A closed finding keeps its state, so only the `suppressed` list shows what becomes of it.
     suppressed = {
-        f.key: replace(f, state=FindingState.RESOLVED, since=history.updated_at)
+        f.key: replace(f, state=FindingState.RESOLVED, timeline=replace(f.timeline, since=history.updated_at))
         for f in once_suppressed
         if f.key in history.logged
     } | {f.key: f for f in history.suppressed if not history.destroyed_at}
@@ -58,7 +58,7 @@ def _get_status(finding: TrackedFinding) -> EventType:
 
 def _format_marker(finding: TrackedFinding) -> str:
     """Format what the log says about a finding as `status content authors`."""
-    authors = bool(finding.who) + finding.author_corrections
+    authors = bool(finding.attribution.who) + finding.attribution.author_corrections
     return f"{_get_status(finding)} {finding.level}:{finding.digest} {authors}"
 
 
@@ -66,24 +66,24 @@ def _derive_events(finding: TrackedFinding, last: str, now: str) -> Iterator[tup
     """Yield the time and type of each event between the marker `last` and the finding's present state."""
     marker = _format_marker(finding)
     status = _get_status(finding)
-    was_never_open = finding.suppression and finding.first_seen == finding.since
+    was_never_open = finding.suppression and finding.timeline.first_seen == finding.timeline.since
     is_same_status = last.split()[:1] == marker.split()[:1]
     is_same_value = last.split()[:2] == marker.split()[:2]
     if not last and not was_never_open:
-        yield finding.first_seen, EventType.OPENED
+        yield finding.timeline.first_seen, EventType.OPENED
     if status is not EventType.OPENED:
         accepted_at = finding.suppression.at if finding.suppression and status is EventType.ACCEPTED else ""
         if not is_same_value:
-            time = now if is_same_status else finding.since
-            yield accepted_at if finding.first_seen <= accepted_at <= now else time, status
+            time = now if is_same_status else finding.timeline.since
+            yield accepted_at if finding.timeline.first_seen <= accepted_at <= now else time, status
     elif last and not is_same_value:
         yield now, EventType.CHANGED if is_same_status else EventType.OPENED
-    elif last and last != marker and finding.who:
+    elif last and last != marker and finding.attribution.who:
         yield now, EventType.ATTRIBUTED
 
 
 def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, event: EventType) -> str:
-    details = {"actor": finding.who.summary} if finding.who else {}
+    details = {"actor": finding.attribution.who.summary} if finding.attribution.who else {}
     if event is EventType.ENDED:
         was_exception = finding.suppression and finding.suppression.is_exception
         reason = "the suppressed difference is gone" if was_exception else finding.end_reason
@@ -99,9 +99,9 @@ def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, ev
         logical_id=finding.logical_id,
         path=finding.path,
         resource_type=finding.type,
-        construct_path=finding.construct_path,
+        construct_path=finding.resource.construct_path,
         severity=finding.level,
-        rule=finding.rule,
+        rule=finding.assessment.rule,
         owner=history.owner,
         **details,
     )

@@ -47,7 +47,7 @@ def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHis
 
 
 def _credit_revert(finding: TrackedFinding, revert: UnconfirmedRevert) -> TrackedFinding:
-    is_resolved = finding.state is FindingState.RESOLVED and finding.since >= revert.applied_at
+    is_resolved = finding.state is FindingState.RESOLVED and finding.timeline.since >= revert.applied_at
     is_same = finding.logical_id == revert.logical_id and overlaps(parse_path(finding.path), [revert.path])
     if is_resolved and is_same:
         return replace(finding, state=FindingState.REVERTED)

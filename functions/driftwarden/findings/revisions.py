@@ -24,9 +24,9 @@ def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFindi
     """Return a finding that the scan reported, with a new revision if it opened, changed or got worse."""
     current = finding.revisions.current
     is_known = current and current.digest == finding.digest and current.level.is_at_least(finding.level)
-    if is_known or not finding.is_drift:
+    if is_known or not finding.assessment.is_drift:
         return _revise(finding, pending_since="")
-    if _may_be_deployment_step(finding, document) or (finding.awaits_deployment and not current):
+    if _may_be_deployment_step(finding, document) or (finding.assessment.awaits_deployment and not current):
         return _revise(finding, pending_since=finding.revisions.pending_since or document.finished_at)
     return add_value(finding, finding)
 
@@ -36,7 +36,7 @@ def track_rating(previous: TrackedFinding, finding: TrackedFinding, now: str) ->
     current = previous.revisions.current
     if current is None or current.digest != finding.digest or previous.level is finding.level:
         return finding
-    if previous.release != finding.release and current.level is previous.level:
+    if previous.assessment.release != finding.assessment.release and current.level is previous.level:
         # Nothing happened in AWS if only the rules of a new release rate the value differently. The
         # reminder interval restarts, because the shorter one of a higher level may have passed already.
         return restate_value(finding, level=finding.level, seen_at=now)
@@ -70,9 +70,9 @@ def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
         revision=revisions.number + 1,
         level=seen.level,
         digest=seen.digest,
-        rule=seen.rule,
-        reason=seen.reason,
-        seen_at=seen.last_seen,
+        rule=seen.assessment.rule,
+        reason=seen.assessment.reason,
+        seen_at=seen.timeline.last_seen,
     )
     values = (*(old for old in revisions.values if old.level.rank < value.level.rank), value)
     return _revise(finding, number=value.revision, values=values, pending_since="")

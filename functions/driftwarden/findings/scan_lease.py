@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Annotated, Final, Literal
+from typing import Final, Literal
 
 from pydantic import model_validator
 
@@ -11,11 +11,11 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import StackId
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.findings.model import TrackedFinding, has_valid_keys
+from driftwarden.findings.model import has_valid_keys
 from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.stored_finding import StoredTrackedFinding
 from driftwarden.findings.upgrade import convert_findings
 from driftwarden.reports.document import Notice
-from driftwarden.reports.records import Record
 from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
@@ -37,7 +37,7 @@ class UnsavedUpdates(ExtensibleModel):
     """
 
     notices: tuple[Notice, ...] = ()
-    findings: tuple[Annotated[TrackedFinding, Record()], ...] = ()
+    findings: tuple[StoredTrackedFinding, ...] = ()
     sent: SentRecord = SentRecord()
 
     _convert = model_validator(mode="before")(convert_findings)

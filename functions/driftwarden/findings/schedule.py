@@ -44,7 +44,7 @@ def is_scan_due(history: FindingHistory, revision: str, now: str) -> bool:
         or "" < history.recheck_at <= now
         # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
         or any(
-            not f.type and (f.logical_id == SCAN_FAILURE_ID or f.since >= history.scanned_at)
+            not f.type and (f.logical_id == SCAN_FAILURE_ID or f.timeline.since >= history.scanned_at)
             for f in history.open_findings
         )
     )

@@ -267,7 +267,7 @@ def build_row(history: FindingHistory) -> StackRow:
         checked=last.checked,
         scanned_at=history.scanned_at,
         updated_at=history.updated_at,
-        oldest_finding=min((finding.first_seen for finding in findings), default=""),
+        oldest_finding=min((finding.timeline.first_seen for finding in findings), default=""),
         problem=last.problem or ("The last scan failed." if has_failed else ""),
         report_key=last.report_key,
         destroyed_at=history.destroyed_at,
@@ -287,8 +287,8 @@ def build_row(history: FindingHistory) -> StackRow:
 
 
 def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
-    page = finding.scan_id and build_html_key(
-        build_report_key(history.stack_id, finding.last_seen, finding.scan_id)
+    page = finding.timeline.scan_id and build_html_key(
+        build_report_key(history.stack_id, finding.timeline.last_seen, finding.timeline.scan_id)
     )
     return FindingRow(
         id=history.get_id(finding),
@@ -297,16 +297,16 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
         logical_id=finding.logical_id,
         path=finding.path,
         type=finding.type,
-        construct_path=finding.construct_path,
-        rule=finding.rule,
+        construct_path=finding.resource.construct_path,
+        rule=finding.assessment.rule,
         summary=finding.description,
-        reason=finding.reason,
-        excerpts=finding.excerpts,
-        variant=finding.type and (finding.variant or finding.digest),
+        reason=finding.assessment.reason,
+        excerpts=finding.value.excerpts,
+        variant=finding.type and (finding.value.variant or finding.digest),
         report_key="" if history.last_scan and page == history.last_scan.report_key else page,
-        first_seen=finding.first_seen,
-        author=finding.who.summary if finding.who else "",
-        revertible=finding.revertible and bool(finding.type),
+        first_seen=finding.timeline.first_seen,
+        author=finding.attribution.who.summary if finding.attribution.who else "",
+        revertible=finding.assessment.revertible and bool(finding.type),
         suppression=format_suppression(finding.suppression) if finding.suppression else "",
     )
 

@@ -118,10 +118,10 @@ class AuditStore:
         editors = {}
         for finding in history.open_findings:
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
-            if finding.who:
-                editors[finding_id] = finding.who.description
+            if finding.attribution.who:
+                editors[finding_id] = finding.attribution.who.description
             else:
-                editors[finding_id] = f"someone unknown, before {finding.since}"
+                editors[finding_id] = f"someone unknown, before {finding.timeline.since}"
         return editors
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:

@@ -130,7 +130,7 @@ class Update:
 def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
     """Return the cause of a finding in its present state."""
     kind = "drift"
-    rule = finding.rule
+    rule = finding.assessment.rule
     is_over = False
     if is_transient:
         kind = "ended"
@@ -140,13 +140,15 @@ def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
     elif not finding.is_open:
         # The heading of a cause has the reason of its first finding.
         kind = "ended"
-        is_over = not finding.remains_live
-        rule = finding.state.value + (finding.end_note if is_over else "")
+        is_over = not finding.closure.remains_live
+        rule = finding.state.value + (finding.closure.end_note if is_over else "")
     elif not finding.type:
         kind = "failed" if finding.logical_id == SCAN_FAILURE_ID else "incomplete"
     topic = format_topic(finding.type, finding.path) if finding.type else finding.logical_id
     # The end of an acceptance or a rule is news of its own.
-    is_routine = is_metadata(finding.rule, finding.level) and not (finding.was_suppressed and finding.is_open)
+    is_routine = is_metadata(finding.assessment.rule, finding.level) and not (
+        finding.timeline.was_suppressed and finding.is_open
+    )
     return _share(Cause(finding.level, kind, topic, rule, is_over, is_routine))
 
 

@@ -18,6 +18,9 @@ from driftwarden.findings.model import (
     FindingState,
     TrackedFinding,
 )
+from driftwarden.findings.parts import (
+    Closure,
+)
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Hold, Route, Update, compute_id, get_cause
 from driftwarden.reports.document import Notice
@@ -39,21 +42,32 @@ def get_notice_id(notice: Notice) -> str:
 
 def describe_transient(finding: TrackedFinding, value: ConfirmedValue) -> TrackedFinding:
     """Return the finding with the rating of a value that it no longer has."""
-    ended = replace(finding, level=value.level, rule=value.rule, reason=value.reason, last_seen=value.seen_at)
+    state = finding.state
+    end_note = finding.closure.end_note
     if is_live(finding):
-        ended = replace(ended, state=FindingState.OVERWRITTEN, end_note="the value changed again")
-    return replace(ended, summary="", suppression=None, remains_live=False)
+        state = FindingState.OVERWRITTEN
+        end_note = "the value changed again"
+    return replace(
+        finding,
+        state=state,
+        level=value.level,
+        suppression=None,
+        value=replace(finding.value, summary=""),
+        assessment=replace(finding.assessment, rule=value.rule, reason=value.reason),
+        timeline=replace(finding.timeline, last_seen=value.seen_at),
+        closure=Closure(end_note=end_note),
+    )
 
 
 def is_live(finding: TrackedFinding) -> bool:
     """Return whether AWS may still have the finding's value."""
-    return finding.is_open or finding.remains_live or finding.state in SUPPRESSED_STATES
+    return finding.is_open or finding.closure.remains_live or finding.state in SUPPRESSED_STATES
 
 
 def find_hold(finding: TrackedFinding, sent: SentAlert | None) -> Hold | None:
     """Return why the finding's own facts keep its update from being sent."""
     if finding.revisions.pending_since:
-        if finding.awaits_deployment and sent is None:
+        if finding.assessment.awaits_deployment and sent is None:
             return Hold.OTHER_DEPLOY
         return Hold.DEPLOY
     return None
@@ -90,7 +104,7 @@ class Comparison:
             cause,
             status,
             hold=find_hold(finding, sent),
-            is_initial=finding.is_initial and sent is None,
+            is_initial=finding.timeline.is_initial and sent is None,
         )
 
     def _build_end_status(self, finding: TrackedFinding) -> SentAlert:
@@ -105,7 +119,7 @@ class Comparison:
     def _describe(
         self, finding: TrackedFinding, change: Change, cause: Cause, status: SentAlert, **fields: Any
     ) -> Update:
-        other_accounts = finding.other_accounts
+        other_accounts = finding.value.other_accounts
         if cause.is_over:
             other_accounts = ()
         return self._create(
@@ -113,9 +127,9 @@ class Comparison:
             change=change,
             cause=cause,
             status=status,
-            variant=finding.variant or finding.digest,
+            variant=finding.value.variant or finding.digest,
             other_accounts=other_accounts,
-            first_seen=finding.first_seen,
+            first_seen=finding.timeline.first_seen,
             **fields,
         )
 
@@ -155,7 +169,7 @@ def _compute_exit_status(history: FindingHistory) -> int:
     for finding in history.open_findings:
         if finding.logical_id == COVERAGE_GAP_ID:
             statuses.add(INCOMPLETE)
-        elif finding.is_drift:
+        elif finding.assessment.is_drift:
             statuses.add(DRIFTED)
     return combine_exit_codes(*statuses)
 

@@ -59,16 +59,16 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
     if finding.suppression:
         yield f"Suppressed: {finding.end_reason}."
         return
-    if not finding.is_drift or not (finding.is_open or finding.end_reason):
+    if not finding.assessment.is_drift or not (finding.is_open or finding.end_reason):
         yield _NOT_DRIFT
         return
     if not finding.is_open:
-        yield f"Ended at {finding.since}: {finding.end_reason}."
+        yield f"Ended at {finding.timeline.since}: {finding.end_reason}."
     if finding.state is FindingState.UNKNOWN:
         yield "The last scan could not check it."
     if sent and (sent.level or sent.grouping in ("reminder", "account", "automation")):
         yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(sent.at)
-    elif sent and not finding.is_open and sent.at >= finding.since:
+    elif sent and not finding.is_open and sent.at >= finding.timeline.since:
         yield f"That was announced at {sent.at}."
     elif not (finding.is_open or finding.revisions.values):
         yield "It needed no alert, for example because only a running deploy showed it."

@@ -124,14 +124,15 @@ class _OwnerComparison(Comparison):
         # 4. The finding is open, but its stack is gone.
         if history.destroyed_at:
             if needs_end:
-                removed = replace(finding, state=FindingState.REMOVED, remains_live=True)
+                closure = replace(finding.closure, remains_live=True)
+                removed = replace(finding, state=FindingState.REMOVED, closure=closure)
                 yield replace(self._describe_end(removed, None, is_known=False), change="destroyed")
             return
 
         # 5. The finding is open. An alert about an earlier end says nothing about it.
         if not was_open:
             sent = None
-        if finding.is_drift:
+        if finding.assessment.is_drift:
             yield from self._compare_open(finding, sent, has_news=unsent is not None)
 
     def _compare_open(
@@ -253,7 +254,7 @@ def _silence(update: Update, finding: TrackedFinding, verdict: Verdict) -> Updat
 def _release_switching(history: FindingHistory, updates: list[Update]) -> list[Update]:
     """Add held ends to an alert without drift, which subscribers take to mean that all is closed."""
     has_message = any(update.is_due or isinstance(update.item, Problem) for update in updates)
-    has_drift = any(finding.is_drift and finding.type for finding in history.open_findings)
+    has_drift = any(finding.assessment.is_drift and finding.type for finding in history.open_findings)
     if has_drift or not has_message:
         return updates
     return [replace(update, hold=None) if update.hold is Hold.SWITCHING else update for update in updates]

@@ -70,7 +70,7 @@ class UrgentComparison(Comparison):
             return
         key = finding.revisions.id
         value_id = compute_id(finding.key, finding.digest, finding.revisions.number)
-        if finding.was_suppressed:
+        if finding.timeline.was_suppressed:
             # Withdrawing a rule answers the page about a hidden value, so that incident continues.
             value_id = compute_id(finding.fingerprint)
         if urgency is Urgency.NEW:
@@ -144,7 +144,7 @@ def _find_unpaged_value(history: FindingHistory, finding: TrackedFinding) -> Con
 
 
 def _is_urgent(history: FindingHistory, finding: TrackedFinding, *, was_open: bool) -> bool:
-    if history.destroyed_at or not finding.is_open or not finding.is_drift:
+    if history.destroyed_at or not finding.is_open or not finding.assessment.is_drift:
         return False
     if finding.revisions.pending_since:
         # A value that only a running deployment shows neither opens nor closes an incident.

@@ -66,8 +66,8 @@ def lose_snapshot(stack: WatchedStack) -> None:
 def assert_still_open(stack: WatchedStack, before: TrackedFinding) -> None:
     for _ in range(3):
         assert (stack.scan(), stack.response["exitStatus"]) == ([], 1)
-        assert [(f.level, f.first_seen, f.state) for f in list_open(stack)] == [
-            (before.level, before.first_seen, "persisting")
+        assert [(f.level, f.timeline.first_seen, f.state) for f in list_open(stack)] == [
+            (before.level, before.timeline.first_seen, "persisting")
         ]
 
 
@@ -127,12 +127,12 @@ def test_history_has_no_secret_and_no_digest_that_reveals_one(
         stack.function_settings["Environment"] = {"Variables": {"DB_PASSWORD": secret}}
         stack.scan()
         (finding,) = list_open(stack)
-        assert finding.observation
-        assert (secret in repr(stack.objects), bool(finding.observation.hash)) == (False, has_key)
-        assert bool(finding.observation.expected_hash) == has_key
-        unkeyed = replace(finding.observation, hash="", expected_hash="")
-        digest = finding.digest.removesuffix(finding.observation.hash.partition(":")[2])
-        records.append((digest, finding.expectation, unkeyed))
+        assert finding.evidence.observation
+        assert (secret in repr(stack.objects), bool(finding.evidence.observation.hash)) == (False, has_key)
+        assert bool(finding.evidence.observation.expected_hash) == has_key
+        unkeyed = replace(finding.evidence.observation, hash="", expected_hash="")
+        digest = finding.digest.removesuffix(finding.evidence.observation.hash.partition(":")[2])
+        records.append((digest, finding.evidence.expectation, unkeyed))
     assert records[0] == records[1]
 
 
@@ -333,7 +333,7 @@ def test_edit_of_a_recreated_resource_alerts_without_a_key(monkeypatch: pytest.M
 
 
 def test_history_with_a_damaged_digest_is_invalid(stack: WatchedStack) -> None:
-    expectation = alert_edit(stack, "Queue").expectation
+    expectation = alert_edit(stack, "Queue").evidence.expectation
     assert expectation
     body = stack.objects[stack.get_key(HISTORY)].replace(expectation.resource.encode(), b"damaged")
     with pytest.raises(InvalidObjectError):
@@ -438,9 +438,10 @@ def test_history_forgets_an_expected_value_that_becomes_secret(stack: WatchedSta
     alert_edit(stack, "Queue")
     stack.hide("Queue")
     stack.scan()
-    assert [f.observation and (f.observation.expected, f.observation.parts) for f in list_open(stack)] == [
-        (HIDDEN, ())
-    ]
+    assert [
+        f.evidence.observation and (f.evidence.observation.expected, f.evidence.observation.parts)
+        for f in list_open(stack)
+    ] == [(HIDDEN, ())]
 
 
 @pytest.mark.parametrize("is_deleted", [True, False])

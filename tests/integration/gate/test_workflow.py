@@ -21,6 +21,9 @@ from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.parts import (
+    Timeline,
+)
 from tests.support.gate.actions import approve_and_execute
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import RUN
@@ -283,9 +286,11 @@ def test_only_verified_findings_are_marked_reverted(gate: GateHarness) -> None:
             level=SeverityLevel.LOW,
             digest="d",
             state=FindingState.PERSISTING,
-            first_seen="2026-01-01T00:00:00Z",
-            last_seen="2026-01-01T00:00:00Z",
-            since="2026-01-01T00:00:00Z",
+            timeline=Timeline(
+                first_seen="2026-01-01T00:00:00Z",
+                last_seen="2026-01-01T00:00:00Z",
+                since="2026-01-01T00:00:00Z",
+            ),
         )
         for name, path in paths
     ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
@@ -11,6 +12,9 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import ConfirmedValue, FindingState, Revisions, TrackedFinding
+from driftwarden.findings.parts import (
+    Timeline,
+)
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Update
 from driftwarden.reports.document import Notice
@@ -61,12 +65,9 @@ def make_finding(
     number = len(values)
     if fields["state"] not in (FindingState.NEW, FindingState.PERSISTING):
         number += 1
-    return TrackedFinding(
+    finding = TrackedFinding(
         key=compute_finding_key(A, fields["logical_id"], "Policy"),
         path="Policy",
-        first_seen=EARLIER,
-        last_seen=EARLIER,
-        since=EARLIER,
         revisions=Revisions(
             id=key,
             number=number,
@@ -74,8 +75,23 @@ def make_finding(
             pending_since=pending_since,
             is_end_unchecked=is_end_unchecked,
         ),
-        **fields,
+        timeline=Timeline(first_seen=EARLIER, last_seen=EARLIER, since=EARLIER),
+        logical_id=fields["logical_id"],
+        type=fields["type"],
+        level=fields["level"],
+        digest=fields["digest"],
+        state=fields["state"],
     )
+    return change_finding(finding, **fields)
+
+
+def change_finding(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
+    """Replace fields of a finding or of its parts, so that a row of a table test stays short."""
+    for name in ("resource", "value", "assessment", "timeline", "attribution", "evidence", "closure"):
+        part = getattr(finding, name)
+        changes = {key: fields.pop(key) for key in part.__slots__ if key in fields}
+        fields.setdefault(name, replace(part, **changes))
+    return replace(finding, **fields)
 
 
 def make_sent(level: SeverityLevel | None = HIGH, revision: int = 1, **fields: Any) -> SentAlert:

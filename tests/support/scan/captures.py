@@ -27,6 +27,10 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.evidence import digest_live_value
 from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.parts import (
+    Timeline,
+    TrackedEvidence,
+)
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
@@ -72,12 +76,12 @@ class ScannerMemory:
                 level=SeverityLevel.MEDIUM,
                 digest=digest_live_value(result.redact(item).live),
                 state=FindingState.NEW,
-                first_seen=_NOW,
-                last_seen=_NOW,
-                since=_NOW,
-                from_snapshot=item.evidence.from_snapshot,
-                expectation=item.evidence.expectation,
-                observation=item.evidence.observation,
+                timeline=Timeline(first_seen=_NOW, last_seen=_NOW, since=_NOW),
+                evidence=TrackedEvidence(
+                    from_snapshot=item.evidence.from_snapshot,
+                    expectation=item.evidence.expectation,
+                    observation=item.evidence.observation,
+                ),
             )
             for item in result.differences
             if item.evidence

@@ -16,6 +16,10 @@ from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.parts import (
+    Assessment,
+    Timeline,
+)
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
@@ -46,13 +50,15 @@ def build_tracked_finding(
         type="AWS::SQS::Queue",
         path="VisibilityTimeout",
         level=level,
-        rule="D-QUEUE",
         digest="0",
         state=state,
-        first_seen="2026-03-01T08:00:00Z",
-        last_seen="2026-03-03T08:00:00Z",
-        since="2026-03-02T08:00:00Z",
-        count=6,
+        assessment=Assessment(rule="D-QUEUE"),
+        timeline=Timeline(
+            first_seen="2026-03-01T08:00:00Z",
+            last_seen="2026-03-03T08:00:00Z",
+            since="2026-03-02T08:00:00Z",
+            count=6,
+        ),
     )
 
 

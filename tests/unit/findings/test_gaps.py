@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import NotComparedCause
 from tests.support.findings.timelines import ScanTimeline, make_unread
+from tests.support.notifications.builders import change_finding
 from tests.support.reports.builders import ScannedResource
 
 
@@ -44,7 +43,7 @@ def test_gap_during_a_deploy_is_news_only_if_it_lasts(
 
 def test_upgrade_does_not_repeat_a_known_gap(timeline: ScanTimeline) -> None:
     timeline.scan(deny("Tags"))
-    findings = [replace(finding, gaps=()) for finding in timeline.history.findings]
+    findings = [change_finding(finding, gaps=()) for finding in timeline.history.findings]
     timeline.history = timeline.history.model_copy(update={"findings": findings})
     assert not timeline.scan(deny("Tags")).is_alert_due
     assert timeline.scan(deny("Tags", "Policy")).is_alert_due

@@ -32,7 +32,7 @@ class TestAlertPolicy:
         for _ in range(5):
             assert not timeline.scan(make_drifted()).is_alert_due
         (tracked,) = timeline.history.findings
-        assert (tracked.state, tracked.count, tracked.first_seen) == (
+        assert (tracked.state, tracked.timeline.count, tracked.timeline.first_seen) == (
             FindingState.PERSISTING,
             6,
             "2026-03-01T01:00:00Z",
@@ -197,7 +197,7 @@ class TestResolution:
             timeline.scan(resource)
             (listed,) = timeline.history.suppressed
             assert listed.suppression
-            assert (listed.level, listed.since) == ("medium", "2026-03-01T01:00:00Z")
+            assert (listed.level, listed.timeline.since) == ("medium", "2026-03-01T01:00:00Z")
             assert listed.suppression.reason == "tuned by hand"
         timeline.scan(make_clean())
         assert timeline.history.suppressed == []

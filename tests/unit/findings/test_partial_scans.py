@@ -245,4 +245,4 @@ def test_unchanged_partial_scan_sends_no_alert(
     delivery = deliver(partial_report(finding(Outcome.CLEAN, "Other")))
     assert (delivery.alerted, delivery.repeat, delivery.failed) == (False, False, False)
     (tracked,) = history_store.load_history(destinations.bucket, document().stack_id).record.findings
-    assert (tracked.state.value, tracked.count) == ("new", 1)
+    assert (tracked.state.value, tracked.timeline.count) == ("new", 1)

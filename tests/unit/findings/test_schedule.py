@@ -19,8 +19,12 @@ from driftwarden.findings.model import (
     Revisions,
     TrackedFinding,
 )
+from driftwarden.findings.parts import (
+    Timeline,
+)
 from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.sent import SentAlert, SentRecord
+from tests.support.notifications.builders import change_finding
 
 EARLIER, SCANNED, NOW = "2026-03-01T20:00:00Z", "2026-03-01T23:59:00Z", "2026-03-02T00:01:00Z"
 ALERTED = TrackedFinding(
@@ -30,17 +34,15 @@ ALERTED = TrackedFinding(
     level=SeverityLevel.HIGH,
     digest="a",
     state=FindingState.PERSISTING,
-    first_seen=EARLIER,
-    last_seen=SCANNED,
-    since=EARLIER,
     revisions=Revisions(
         id="k",
         number=1,
         values=(ConfirmedValue(revision=1, level=SeverityLevel.HIGH, digest="a", seen_at=EARLIER),),
     ),
+    timeline=Timeline(first_seen=EARLIER, last_seen=SCANNED, since=EARLIER),
 )
 GAP = replace(ALERTED, logical_id=COVERAGE_GAP_ID, type="")
-HELD = replace(
+HELD = change_finding(
     ALERTED, awaits_deployment=True, first_seen=SCANNED, revisions=Revisions(pending_since=SCANNED)
 )
 
@@ -55,7 +57,7 @@ CASES: dict[str, tuple[dict[str, Any], bool]] = {
     "reminder": (build_alerted("2026-03-01T00:00:00Z"), False),
     "held alert": ({"findings": [HELD]}, True),
     "failed scan": ({"findings": [replace(GAP, logical_id=SCAN_FAILURE_ID)]}, True),
-    "new gap": ({"findings": [replace(GAP, since=SCANNED)]}, True),
+    "new gap": ({"findings": [change_finding(GAP, since=SCANNED)]}, True),
     "lasting gap": ({"findings": [GAP]}, False),
     "expired acceptance": ({"expires_on": "2026-03-01"}, True),
     "last day of an acceptance": ({"expires_on": "2026-03-02"}, False),

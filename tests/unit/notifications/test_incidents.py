@@ -35,6 +35,7 @@ from tests.support.notifications.builders import (
     A,
     B,
     ago,
+    change_finding,
     make_finding,
     make_history,
     make_problem,
@@ -67,7 +68,7 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "lowered earlier": (make_history(LOWERED, HIDDEN, sent=ANSWERED), ""),
     "no longer lowered": (make_history(EXPOSED, sent=ANSWERED), "new"),
     "milder value": (make_history(make_finding(CRITICAL, HIGH), sent=PAGED), "over"),
-    "only listed": (make_history(replace(EXPOSED, is_drift=False), sent=PAGED), "over remembered"),
+    "only listed": (make_history(change_finding(EXPOSED, is_drift=False), sent=PAGED), "over remembered"),
     "destroyed": (make_history(EXPOSED, sent=PAGED, destroyed_at=NOW), "over remembered"),
     "milder during a deploy": (
         make_history(make_finding(CRITICAL, level=HIGH, pending_since=NOW), sent=PAGED),
@@ -123,7 +124,7 @@ def test_team_is_not_told_again_of_a_value_that_a_rule_names(pins_value: bool) -
 @pytest.mark.parametrize("was_suppressed", [True, False])
 def test_value_keeps_its_id_when_its_rule_is_withdrawn(was_suppressed: bool) -> None:
     hidden = list_updates(make_history(HIDDEN), NOW)[-1]
-    shown = list_updates(make_history(replace(EXPOSED, was_suppressed=was_suppressed)), NOW)[-1]
+    shown = list_updates(make_history(change_finding(EXPOSED, was_suppressed=was_suppressed)), NOW)[-1]
     assert (shown.value_id == hidden.value_id) is was_suppressed
 
 

@@ -95,8 +95,8 @@ def find_finding(
 
     # A partial scan does not replace the latest report, and that report omits an ended finding.
     report = load_latest_report(bucket, stack)
-    if tracked and not (report and report.finished_at == tracked.last_seen):
-        report = load_report_at(bucket, stack, tracked.last_seen) or report
+    if tracked and not (report and report.finished_at == tracked.timeline.last_seen):
+        report = load_report_at(bucket, stack, tracked.timeline.last_seen) or report
     return StoredFinding(stack, history, report, tracked)
 
 

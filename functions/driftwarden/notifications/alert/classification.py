@@ -78,7 +78,7 @@ def _get_scan_status(scan: StackScan) -> int:
     """Combine the scan's exit status with that of the open findings that it did not check."""
     statuses: set[int] = {scan.report.exit_status}
     for finding in scan.history.open_findings:
-        if not finding.is_drift:
+        if not finding.assessment.is_drift:
             continue
         is_out_of_scope = not scan.report.covers(finding.logical_id)
         if is_out_of_scope and finding.type:

@@ -183,7 +183,7 @@ def get_entry_update(outline: Outline, update: Update) -> EntryUpdate:
     if update.change == "open":
         return "reminder"
     finding = outline.loader.load_finding(update)
-    if update.change == "new" and finding and finding.was_suppressed:
+    if update.change == "new" and finding and finding.timeline.was_suppressed:
         return "expired"
     return update.change
 

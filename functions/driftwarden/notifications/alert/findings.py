@@ -37,19 +37,21 @@ def describe_finding(stack: StackId, finding: TrackedFinding, loader: AlertLoade
         logical_id=finding.logical_id,
         type=finding.type,
         path=finding.path,
-        summary=finding.summary or finding.reason,
-        severity=_shorten_record(Severity(level=finding.level, reason=finding.reason, rule=finding.rule)),
+        summary=finding.value.summary or finding.assessment.reason,
+        severity=_shorten_record(
+            Severity(level=finding.level, reason=finding.assessment.reason, rule=finding.assessment.rule)
+        ),
         state=finding.state,
         status=_shorten_record(finding.status),
         kind=finding.kind,
-        construct_path=finding.construct_path,
-        physical_id=finding.physical_id,
-        other_accounts=list(finding.other_accounts),
-        revertible=finding.revertible,
+        construct_path=finding.resource.construct_path,
+        physical_id=finding.resource.physical_id,
+        other_accounts=list(finding.value.other_accounts),
+        revertible=finding.assessment.revertible,
         suppression=_shorten_record(finding.suppression),
         reason=finding.end_reason,
-        remains_live=finding.remains_live,
-        seen_at=finding.last_seen,
+        remains_live=finding.closure.remains_live,
+        seen_at=finding.timeline.last_seen,
     )
     try:
         return AlertFinding.model_validate(dict(entry) | _build_details(stack, finding, loader))
@@ -83,8 +85,8 @@ def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader)
         details["missing"] = "Its report could not be read."
     # The scanner of a listed stack has only its current report, which may be of other resources.
     for side in SIDES:
-        if side in finding.excerpts:
-            details[side] = finding.excerpts[side]
+        if side in finding.value.excerpts:
+            details[side] = finding.value.excerpts[side]
             details["shortened"] = True
     return details
 

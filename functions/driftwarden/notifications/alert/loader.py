@@ -70,7 +70,9 @@ class AlertLoader:
         if history is None or not history.updated_at:
             return None
         if finding and finding.is_open and not history.destroyed_at:
-            key = build_report_key(stack, finding.last_seen, finding.scan_id or history.scan_id)
+            key = build_report_key(
+                stack, finding.timeline.last_seen, finding.timeline.scan_id or history.scan_id
+            )
         else:
             key = build_report_key(stack, history.updated_at, history.scan_id)
         return self._get_report(key)

@@ -51,7 +51,7 @@ class StackScan:
     @property
     def also_open(self) -> list[TrackedFinding]:
         """The unlisted findings that count as drift. They do not rate the alert, so they page nobody."""
-        return [finding for finding in self.unlisted if finding.is_drift and finding.type]
+        return [finding for finding in self.unlisted if finding.assessment.is_drift and finding.type]
 
 
 @dataclass(frozen=True)
@@ -131,7 +131,7 @@ class Outline:
         stack = self.stacks[0]
         history = self.loader.load_history(stack)
         listed = [f for f in map(self.loader.load_finding, self.updates) if f and f.is_open]
-        newest = max(listed, key=lambda finding: finding.last_seen, default=None)
+        newest = max(listed, key=lambda finding: finding.timeline.last_seen, default=None)
         report = self.loader.load_report(stack, newest)
         if history is None or report is None:
             return None

@@ -144,7 +144,7 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
         logical_id=shorten(finding.logical_id, _MAX_NAME_LENGTH),
         type=shorten(finding.resource_type, _MAX_NAME_LENGTH),
         physical_id=shorten(identifiers["physicalId"], _MAX_NAME_LENGTH) or None,
-        construct_path=shorten(tracked.construct_path, _MAX_NAME_LENGTH) or None,
+        construct_path=shorten(tracked.resource.construct_path, _MAX_NAME_LENGTH) or None,
         console_url=identifiers["consoleUrl"]
         if 0 < len(identifiers["consoleUrl"]) <= _MAX_URL_LENGTH
         else None,
@@ -155,8 +155,8 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
         controls=[*finding.severity.controls],
         difference=format_difference(finding),
         state=tracked.state,
-        since=tracked.since,
-        first_seen=tracked.first_seen,
-        count=tracked.count,
-        who=tracked.who,
+        since=tracked.timeline.since,
+        first_seen=tracked.timeline.first_seen,
+        count=tracked.timeline.count,
+        who=tracked.attribution.who,
     )

@@ -87,13 +87,15 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
 
 
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
+    """Return a closed finding's state, or a text such as `high 2fa85535a67b who 2026-01-01T08:00:00Z`."""
     if not finding.is_open:
         return finding.state.value
+    words = [finding.level.value, finding.digest[:12]]
+    if finding.attribution.who:
+        words.append(f"who{finding.attribution.author_corrections or ''}")
     # With `since`, a reopened finding is sent even if the delivery of its end was not recorded.
-    actor_flag = f" who{finding.author_corrections or ''}" if finding.who else ""
-    return (
-        f"{finding.level.value} {finding.digest[:12]}{actor_flag} {finding.since} {refresh_period}".rstrip()
-    )
+    words += [finding.timeline.since, refresh_period]
+    return " ".join(words).rstrip()
 
 
 def _is_open(fingerprint: str) -> bool:

@@ -148,7 +148,7 @@ class SnapshotStore:
         """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
         name, resources = result.record.logical_id, self._before.resources if self._before else {}
         ended = old.deployment.ended_acceptances if (old := resources.get(name)) and old.deployment else ()
-        opened = {f.path: f.first_seen for f in known if f.is_open and f.logical_id == name}
+        opened = {f.path: f.timeline.first_seen for f in known if f.is_open and f.logical_id == name}
         acceptances = list_acceptances(state, result)
         older = (a.id for a in acceptances if a.accepted_at < opened.get(format_path(a.path), ""))
         return replace(result, ended_acceptances=frozenset((*ended, *older)))

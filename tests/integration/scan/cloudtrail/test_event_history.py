@@ -109,7 +109,10 @@ class Shop:
         return FindingHistory.model_validate(self.load("findings"))
 
     def list_authors(self) -> dict[str, str]:
-        return {f.path: f.who.summary if f.who else "" for f in self.load_history().open_findings}
+        return {
+            f.path: f.attribution.who.summary if f.attribution.who else ""
+            for f in self.load_history().open_findings
+        }
 
 
 @pytest.fixture

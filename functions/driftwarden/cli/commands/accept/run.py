@@ -110,7 +110,7 @@ class _AcceptCommand:
         out.print_line(f"        Author: {self._describe_author()}")
         if finding.is_masked and self.stored.tracked:
             out.print_line(
-                f"        This is the masked value that a scan found at {self.stored.tracked.since}."
+                f"        This is the masked value that a scan found at {self.stored.tracked.timeline.since}."
             )
         if not self.session.confirm(
             "Accept this value? It stops alerting, and no revert undoes it.", assume_yes=self.options.yes
@@ -163,20 +163,20 @@ class _AcceptCommand:
             return None
 
         scope = ""
-        if tracked.expectation:
-            scope = tracked.expectation.acceptance_scope
+        if tracked.evidence.expectation:
+            scope = tracked.evidence.expectation.acceptance_scope
         if not (finding and report and report.state):
             raise self._build_outdated_report_error()
         if not (scope and has_redacted_value(tracked.digest, finding)):
             raise self._build_outdated_report_error()
         if finding.is_masked and self._has_unsent_change(tracked):
             raise UsageError(
-                f"The masked value changed again at {tracked.since}, and no alert has said so yet. "
+                f"The masked value changed again at {tracked.timeline.since}, and no alert has said so yet. "
                 "Nothing was accepted. Wait for that alert, and review it."
             )
         value_hash = ""
-        if tracked.observation:
-            value_hash = tracked.observation.hash
+        if tracked.evidence.observation:
+            value_hash = tracked.evidence.observation.hash
         return _ReviewedFinding(finding, value_hash, scope, report.state.stack_arn)
 
     def _describe_author(self) -> str:

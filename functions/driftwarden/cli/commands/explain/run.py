@@ -187,10 +187,12 @@ def _find_authors(
             if history:
                 last_read = history.get_read_time(finding.logical_id)
             authors[path] = attributor.find_author(finding, last_read, now, redact)
-        elif tracked.who:
-            authors[path] = (tracked.who, "")
+        elif tracked.attribution.who:
+            authors[path] = (tracked.attribution.who, "")
         else:
-            authors[path] = attributor.find_author(finding, tracked.edited_after, tracked.since, redact)
+            authors[path] = attributor.find_author(
+                finding, tracked.attribution.edited_after, tracked.timeline.since, redact
+            )
     return authors
 
 

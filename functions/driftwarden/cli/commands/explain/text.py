@@ -139,7 +139,9 @@ def _format_heading(details: ResourceDetails, resource: ResourceResult | None) -
 
 
 def _format_authors(details: ResourceDetails) -> Iterator[str]:
-    authors = {item.path: (item.who, "") for item in details.tracked if item.who} | dict(details.authors)
+    authors = {
+        item.path: (item.attribution.who, "") for item in details.tracked if item.attribution.who
+    } | dict(details.authors)
     for path, (actor, error) in authors.items():
         prefix = ""
         if path and len(authors) > 1:
@@ -223,8 +225,8 @@ def _format_status(finding: TrackedFinding, history: FindingHistory) -> str:
     else:
         alerted = "not alerted yet"
     text = (
-        f"{finding.state.value} since {finding.since}, first seen {finding.first_seen}, "
-        f"seen {format_count(finding.count, 'time')}, {alerted}"
+        f"{finding.state.value} since {finding.timeline.since}, first seen {finding.timeline.first_seen}, "
+        f"seen {format_count(finding.timeline.count, 'time')}, {alerted}"
     )
     if finding.end_reason:
         text += f"; {finding.end_reason}"

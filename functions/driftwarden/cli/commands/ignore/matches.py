@@ -54,7 +54,7 @@ def find_matches(
         for tracked in candidates:
             if not any(_matches_location(rule, stack, tracked) for rule in rules):
                 continue
-            stored = StoredFinding(stack, history, load_report(tracked.last_seen), tracked)
+            stored = StoredFinding(stack, history, load_report(tracked.timeline.last_seen), tracked)
             if any(hides_finding(rule, stored) for rule in rules):
                 matches.append(stored)
         return matches
@@ -70,9 +70,9 @@ def _matches_location(rule: IgnoreRule, stack: StackId, item: TrackedFinding) ->
     record = ResourceState(
         logical_id=item.logical_id,
         resource_type=item.type,
-        physical_id=item.physical_id,
+        physical_id=item.resource.physical_id,
         properties={},
-        construct_path=item.construct_path,
+        construct_path=item.resource.construct_path,
     )
     return (
         bool(path)

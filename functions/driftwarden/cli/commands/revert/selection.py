@@ -96,7 +96,7 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
 
     def list_findings(stack: StackId) -> list[object]:
         findings = load_history(bucket, stack).record.open_findings
-        return [finding for finding in findings if contains_construct(path, finding.construct_path)]
+        return [finding for finding in findings if contains_construct(path, finding.resource.construct_path)]
 
     found = search_stacks(stacks, path, list_findings)
     if not found:

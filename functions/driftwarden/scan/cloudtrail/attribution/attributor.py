@@ -60,9 +60,11 @@ class Attributor:
         authors, errors = {}, set()
         for item in tracked:
             if finding := findings.get((item.logical_id, item.path)):
-                author, error = self.find_author(finding, item.edited_after, item.since, redact, item.who)
+                author, error = self.find_author(
+                    finding, item.attribution.edited_after, item.timeline.since, redact, item.attribution.who
+                )
                 errors.add(error)
-                if not error or (author and not item.who):
+                if not error or (author and not item.attribution.who):
                     authors[item.key] = author
         for error in filter(None, errors):
             log.warning("Could not attribute the changes: %s", error)

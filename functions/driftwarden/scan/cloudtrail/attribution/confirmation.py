@@ -146,12 +146,12 @@ class AuthorFinder:
         tracked = self._tracked.get((finding.logical_id, format_path(finding.path)))
         if tracked is None or not _has_same_value(tracked, finding):
             return self.find_new(finding.logical_id, finding.path, finding.live)
-        if tracked.author:
-            return self.refresh(finding.logical_id, finding.path, tracked.author, self.now)
-        seen_at = tracked.since
+        if tracked.attribution.author:
+            return self.refresh(finding.logical_id, finding.path, tracked.attribution.author, self.now)
+        seen_at = tracked.timeline.since
         if tracked.suppression:
-            seen_at = tracked.last_seen  # Its `since` stays when the hidden value changes.
-        query = build_query(finding.live, tracked.edited_after, seen_at)
+            seen_at = tracked.timeline.last_seen  # Its `since` stays when the hidden value changes.
+        query = build_query(finding.live, tracked.attribution.edited_after, seen_at)
         return self._look_up(finding.logical_id, finding.path, query, seen_at)
 
     def find_new(self, logical_id: str, path: Path, value: Any) -> Author:

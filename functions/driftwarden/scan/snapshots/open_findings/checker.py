@@ -92,8 +92,10 @@ class OpenFindingChecker:
         found = []
         for finding in self._findings.get(logical_id, ()):
             # Version 0.4.0 keeps an older finding without an observation until a scan reports it again.
-            seen = finding.observation or Observation(parts=() if _may_be_absorbed(finding.kind) else None)
-            if seen.parts is not None and finding.is_confirmed and not finding.remains_live:
+            seen = finding.evidence.observation or Observation(
+                parts=() if _may_be_absorbed(finding.kind) else None
+            )
+            if seen.parts is not None and finding.is_confirmed and not finding.closure.remains_live:
                 path = remove_target(parse_path(finding.path))
                 found.append(OpenFinding(path=path, digests=seen.parts, expected=seen.expected))
         return found
@@ -148,7 +150,11 @@ class OpenFindingChecker:
             elif decision and self._scanner.policy.strict:
                 retained.append(decision)
         # A mask can be added to a path or removed from it, so a finding is also looked up by its hash.
-        unclaimed = {f.observation.hash: f for f in findings if f.observation and f.observation.hash}
+        unclaimed = {
+            f.evidence.observation.hash: f
+            for f in findings
+            if f.evidence.observation and f.evidence.observation.hash
+        }
         unclaimed |= {finding.path: finding for finding in findings}
         differences = (
             self._add_evidence(result, item, unclaimed) if not item.suppression else item
@@ -177,7 +183,10 @@ class OpenFindingChecker:
             return _UNDONE if self._is_removed_element(result, finding, paths) else None
         # 3. The deleted resource exists again, or undeclared values are now ignored.
         now = self._expectations.build(result, parse_path(finding.path))
-        before, suppressions = finding.expectation or now, [d.suppression for d in reported if d.suppression]
+        before, suppressions = (
+            finding.evidence.expectation or now,
+            [d.suppression for d in reported if d.suppression],
+        )
         if end := find_exception(finding, before, now):
             return end
         # 4. A request failed, so the live value cannot be judged.
@@ -217,13 +226,15 @@ class OpenFindingChecker:
         if not live.is_changed:
             return None
         now = self._expectations.build(result, parse_path(finding.path))
-        before = finding.expectation or now
+        before = finding.evidence.expectation or now
         # Only a deploy of other code explains other code.
         is_deployed = (
             now.declared != before.declared if live.path == (CODE_HASH,) else now.is_deployed_since(before)
         )
         live_hash = hash_live_value(self._hasher, result.record, live.path, live.value)
-        if live.value is ABSENT or is_restored(finding.observation or Observation(), live, live_hash):
+        if live.value is ABSENT or is_restored(
+            finding.evidence.observation or Observation(), live, live_hash
+        ):
             is_updated = now.is_updated_since(before) or now.declared != before.declared
             if is_deployed and (is_updated or is_reattached(before, now, live)):
                 return FindingEnd(FindingState.OVERWRITTEN)
@@ -245,19 +256,21 @@ class OpenFindingChecker:
             g.fixable and g.hides(live.path) for g in result.resource.gaps
         )
         is_failed = result.live is None or (
-            live.is_changed and finding.from_snapshot and not self._has_snapshot
+            live.is_changed and finding.evidence.from_snapshot and not self._has_snapshot
         )
         return None if is_unread or is_failed else live
 
     def _retain(self, case: UnreportedFinding) -> Difference:
         """Return the difference of a finding that stays open. Only a changed value is rated again."""
         finding, result, (path, value, is_changed) = case.finding, case.result, case.live
-        seen, encoder = finding.observation or Observation(), self._get_encoder(result)
+        seen, encoder = finding.evidence.observation or Observation(), self._get_encoder(result)
         if is_changed:
             severity = self._rater.rate(result, Difference(path=path, live=value))
         else:
-            reason = finding.reason.split("; ")[0]  # It ends with notes, which are added again.
-            severity = Severity(level=seen.built_in_level or finding.level, reason=reason, rule=finding.rule)
+            reason = finding.assessment.reason.split("; ")[0]  # It ends with notes, which are added again.
+            severity = Severity(
+                level=seen.built_in_level or finding.level, reason=reason, rule=finding.assessment.rule
+            )
         live_hash = hash_live_value(self._hasher, result.record, path, value)
         seen = replace(seen, hash=live_hash or seen.hash, is_unproven=True)
         if encoder.is_secret(path, value):
@@ -276,7 +289,7 @@ class OpenFindingChecker:
             evidence=Evidence(
                 expectation=case.now,
                 observation=seen,
-                from_snapshot=finding.from_snapshot,
+                from_snapshot=finding.evidence.from_snapshot,
                 previous_key=finding.key,
                 is_unchanged=not is_changed,
             ),
@@ -300,7 +313,7 @@ class OpenFindingChecker:
         known, same_value = "", unclaimed.get(seen.hash) if seen.hash else None
         # Several differences can have the same masked path. The first is the one without a number.
         if previous := unclaimed.pop(format_path(path), None):
-            known = previous.observation.hash if previous.observation else ""
+            known = previous.evidence.observation.hash if previous.evidence.observation else ""
             # A difference can be a part of the value, and that part can grow while the value stays the same.
             is_unchanged = same_value is previous and (item.unhashed or item).live == value
         elif previous := same_value or unclaimed.get(format_path(item.path)):  # Its mask has changed.
@@ -347,11 +360,13 @@ def _remove_target(finding: TrackedFinding) -> TrackedFinding:
 
 
 def _upgrade_hashes(finding: TrackedFinding, hasher: SecretHasher, record: ResourceState) -> TrackedFinding:
-    if (seen := finding.observation) is None:
+    if (seen := finding.evidence.observation) is None:
         return finding
     live, expected = (bind_hash(hasher, record, text) for text in (seen.hash, seen.expected_hash))
     bound = replace(seen, hash=live, expected_hash=expected)
-    return finding if bound == seen else replace(finding, observation=bound)
+    return (
+        finding if bound == seen else replace(finding, evidence=replace(finding.evidence, observation=bound))
+    )
 
 
 def _may_be_absorbed(kind: Kind) -> bool:

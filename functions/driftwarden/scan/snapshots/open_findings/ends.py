@@ -31,7 +31,7 @@ def find_exception(finding: TrackedFinding, before: Expectation, now: Expectatio
     """Return the end of a finding that needs no look at its value. Ignore rules apply after this check."""
     if not finding.path:
         return FindingEnd(FindingState.RESOLVED)  # The deleted resource exists again.
-    is_undeclared = finding.from_snapshot or not now.declared
+    is_undeclared = finding.evidence.from_snapshot or not now.declared
     if is_undeclared and now.ignores_undeclared and not before.ignores_undeclared:
         return FindingEnd(FindingState.IGNORED)
     return None

@@ -55,7 +55,10 @@ class ExpectationBuilder:
 
     def find_resource(self, finding: TrackedFinding) -> str | None:
         """Return the logical id that a finding's physical resource has now, or None if the stack lacks it."""
-        own, digest = self._records.get(finding.logical_id), (finding.expectation or Expectation()).resource
+        own, digest = (
+            self._records.get(finding.logical_id),
+            (finding.evidence.expectation or Expectation()).resource,
+        )
         # A physical id can be a secret in one scan and not in the next.
         if own and digest in ("", self._digest(own.physical_id), digest_value(own.physical_id)):
             return own.logical_id

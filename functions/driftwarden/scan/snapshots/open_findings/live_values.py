@@ -72,7 +72,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
     path = parse_path(finding.path)
     result = result.select_copy(get_target(path))
     path = remove_target(path)
-    stored = finding.observation.hash if finding.observation else ""
+    stored = finding.evidence.observation.hash if finding.evidence.observation else ""
     has_hash = is_comparable(stored, hash_live_value(hasher, result.record, (), ""))
     is_masked = MASK in finding.path and finding.kind is not Kind.ADDITION
     candidates = list(_iter_masked_paths(result, path)) if is_masked else [path]

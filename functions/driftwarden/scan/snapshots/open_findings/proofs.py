@@ -75,13 +75,15 @@ class UnreportedFinding:
     def _has_same_expectation(self) -> bool:
         """Return whether the comparison used the expected value against which it reported the finding."""
         fields = ["declared"]
-        if self.finding.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,):
+        if self.finding.evidence.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,):
             fields += ("snapshot", "deployment", "captured", "has_capture")
         return self._is_unchanged(*fields)
 
     def _is_unchanged(self, *fields: str) -> bool:
         finding, before = self.finding, self.before
-        is_unproven = finding.remains_live or (finding.observation and finding.observation.is_unproven)
+        is_unproven = finding.closure.remains_live or (
+            finding.evidence.observation and finding.evidence.observation.is_unproven
+        )
         # Version 0.4.0 keeps an older finding without an identity until a scan reports it again.
         is_same_resource = before.identity in ("", self.now.identity)
         return (
@@ -92,7 +94,7 @@ class UnreportedFinding:
 
     def _has_declared_value(self, declared: Any) -> bool:
         # A snapshot reports the undeclared fields of a declared list, which the template does not explain.
-        is_partial = self.finding.from_snapshot and isinstance(declared, list | Mapping)
+        is_partial = self.finding.evidence.from_snapshot and isinstance(declared, list | Mapping)
         return self.live.value is not ABSENT and (self.is_redeclared or not is_partial)
 
     def _has_implied_value(self) -> bool:
@@ -107,7 +109,9 @@ class UnreportedFinding:
         if default not in (ABSENT, UNKNOWN) and value is not ABSENT:
             return bool(default == value)
         # Removing the declaration is how a template says "off".
-        return not self.finding.from_snapshot and (value in (ABSENT, False) or is_deeply_empty(value))
+        return not self.finding.evidence.from_snapshot and (
+            value in (ABSENT, False) or is_deeply_empty(value)
+        )
 
     def _needs_hidden_sibling(self) -> bool:
         """Return whether the value is a difference without the stack's resources that have unknown values."""
