@@ -152,8 +152,8 @@ class MutationPlugin:
 def find_survivors(conditions: Sequence[Condition], test_paths: Sequence[str]) -> list[Condition]:
     """Return the conditions that can be disabled without failing a test.
 
-    Call it once in a process, before the conditions' modules are imported. Slow tests do not run, and
-    neither do property tests, whose results depend on chance.
+    Call it once in a process, before the conditions' modules are imported. Property tests do not run,
+    because their results depend on chance.
 
     Raises:
         SystemExit: The tests do not pass as they are.
@@ -163,7 +163,7 @@ def find_survivors(conditions: Sequence[Condition], test_paths: Sequence[str]) -
     for timer in (signal.SIGPROF, signal.SIGALRM):
         signal.signal(timer, lambda *_: pytest.fail("The test did not end."))
     plugin = MutationPlugin(conditions, importer)
-    options = ["-qq", "--tb=native", "-p", "no:cacheprovider", "-m", "not slow and not hypothesis"]
+    options = ["-qq", "--tb=native", "-p", "no:cacheprovider", "-m", "not hypothesis"]
     exit_code = pytest.main([*options, *test_paths], plugins=[plugin])
     if exit_code != pytest.ExitCode.OK:
         raise SystemExit(exit_code)
