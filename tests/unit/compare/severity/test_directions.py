@@ -30,6 +30,8 @@ PAIRS: list[tuple[Any, Any]] = [
     ("8.1", "5.7"),
     ("HTTPS", "HTTP"),
     ("TLSv1.2_2021", "TLSv1_2016"),
+    ("TLSv1.3_2025", "TLSv1.2_2025"),
+    ("TLSv1.1_2016", "TLSv1_2016"),
     (KEY, KEY.replace("1111", "9999")),
 ]
 ALLOW = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "s3:GetObject", "Resource": "*"}

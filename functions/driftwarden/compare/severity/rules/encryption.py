@@ -15,8 +15,8 @@ _AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)
 _KEY_ARN: Final = re.compile(r"arn:[^:]+:kms:[^:]*:(\d{12}):")
 """`arn:aws:kms:eu-west-1:111122223333:`. The group is the account."""
 _TLS_POLICY: Final = re.compile(r"tls|ssl|elb|securitypolicy", re.IGNORECASE)
-_TLS_VERSION: Final = re.compile(r"TLS(?:13|V?1)?[-._]?(1)[-._]?([0-3])(?=\D|$)", re.IGNORECASE)
-"""`TLS_1_2` or `TLS-1-2`, but not `TLSv1.2`. The groups are the major and the minor version."""
+_TLS_VERSION: Final = re.compile(r"TLSV?(?:13|1)?[-._]?(1)[-._]?([0-3])(?=\D|$)", re.IGNORECASE)
+"""`TLS_1_2`, `TLS-1-2` or `TLSv1.2`. The groups are the major and the minor version."""
 _POLICY_DATE: Final = re.compile(r"20\d\d[-_]?\d\d|20\d\d")
 """`2021-06` or `2021`."""
 _KEY_PATHS: Final = (
