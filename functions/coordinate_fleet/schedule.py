@@ -24,7 +24,8 @@ from driftwarden.findings.store import load_history
 from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave
 from driftwarden.fleet.marks import list_marked_services
-from driftwarden.fleet.report import StackRow, mark_not_scanned
+from driftwarden.fleet.report import StackRow
+from driftwarden.fleet.rows import mark_not_scanned
 from driftwarden.notifications.updates import has_due_updates
 from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -25,15 +25,8 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.organization import iter_active_accounts
-from driftwarden.fleet.report import (
-    FleetReport,
-    StackRow,
-    UnreadableSource,
-    UnwatchedItem,
-    build_row,
-    build_unscanned_row,
-    mark_not_scanned,
-)
+from driftwarden.fleet.report import FleetReport, StackRow, UnreadableSource, UnwatchedItem
+from driftwarden.fleet.rows import build_row, build_unscanned_row, mark_not_scanned
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
 from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -56,7 +56,7 @@ def _write_stack_page(reports: ReportBucket, directory: Path, row: StackRow) -> 
     others = [
         (f"{finding.level}: {finding.logical_id}, {finding.description}", history.get_id(finding))
         for finding in history.open_findings
-        if finding.type and finding.key not in shown
+        if not finding.is_scan_health and finding.key not in shown
     ]
     try:
         page = html.render([last], index_url="../index.html", other_findings=others)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import pairwise
@@ -18,24 +18,19 @@ from pydantic import Field
 from pydantic_core import from_json
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.findings.history import FindingHistory, LastScan
-from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.display import format_suppression
-from driftwarden.reports.document import ScannerInfo, ToolInfo
+from driftwarden.findings.model import FindingState
+from driftwarden.reports.document import ToolInfo
 from driftwarden.reports.records import Record
-from driftwarden.reports.storage.keys import build_html_key, build_report_key
 from driftwarden.version import __version__
 
 _STACK_LIST: Final = re.compile(rb'\n  "stacks": (\[\n.*?\n  \])', re.DOTALL)
 _ROW_SEPARATOR: Final = re.compile(rb",\n    \{")
-"""A JSON string has no line break, so the indentation shows where a row starts, also in 0.4.0's layout."""
+"""A JSON string has no line break, so the indentation shows where a row starts."""
 _create_shared_dict: Final = lru_cache(maxsize=1024)(dict[str, str])
 
 
@@ -84,9 +79,11 @@ class FindingRow:
     @property
     def status(self) -> str:
         """`open`, `accepted` or `ignored`; `unchecked` if it is open and the last scan could not check it."""
-        return (
-            self.state if self.suppression else "unchecked" if self.state is FindingState.UNKNOWN else "open"
-        )
+        if self.suppression:
+            return self.state
+        if self.state is FindingState.UNKNOWN:
+            return "unchecked"
+        return "open"
 
     @property
     def location(self) -> str:
@@ -154,8 +151,10 @@ class StackRow(ExtensibleModel, StackFieldsMixin):
 
     def list_gaps(self) -> list[str]:
         """Return the stored gaps, and a line that counts the others."""
-        more = self.gap_count - len(self.gaps)
-        return [*self.gaps, *([f"and {more:,} more in the stack's report"] if more else [])]
+        lines = list(self.gaps)
+        if more := self.gap_count - len(self.gaps):
+            lines.append(f"and {more:,} more in the stack's report")
+        return lines
 
 
 class UnreadableSource(ExtensibleModel):
@@ -219,7 +218,10 @@ class FleetReport(VersionedModel):
 
     def list_findings(self, *, suppressed: bool = False) -> list[tuple[StackRow, FindingRow]]:
         """Return the open findings, or else the suppressed ones, by severity and then oldest first."""
-        pairs = ((row, f) for row in self.stacks for f in (row.suppressed if suppressed else row.findings))
+        pairs = []
+        for row in self.stacks:
+            findings = row.suppressed if suppressed else row.findings
+            pairs += [(row, finding) for finding in findings]
         return sorted(pairs, key=lambda pair: (pair[1].severity.rank, pair[1].first_seen))
 
     @classmethod
@@ -227,7 +229,8 @@ class FleetReport(VersionedModel):
         """Parse one stack at a time. The JSON values of a whole report take several times its size."""
         if not (match := _STACK_LIST.search(body)):
             return super().parse(body)
-        start, end = match.start(1), match.end(1) - 1
+        start = match.start(1)
+        end = match.end(1) - 1
         report = super().parse(body[: start + 1] + body[end:])
         commas = (separator.start() for separator in _ROW_SEPARATOR.finditer(body, start, end))
         bounds = pairwise((start, *commas, end))
@@ -244,95 +247,10 @@ class FleetReport(VersionedModel):
 
 DESTROYED_RETENTION: Final = timedelta(days=30)
 """How long a stack stays in reports after it was destroyed, or left the configuration."""
+_NEVER: Final = "9"
+"""Sorts after every timestamp."""
 GOOD: Final = "good"
 LEVELS: Final = (*(level.value for level in SeverityLevel), GOOD)
-
-
-def build_row(history: FindingHistory) -> StackRow:
-    """Build a stack's row from its finding history."""
-    findings, last = history.open_findings, history.last_scan or LastScan()
-    counts, scanner = Counter(finding.level for finding in findings), last.scanner or ScannerInfo()
-    has_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in findings)
-    updates = list_updates(history, history.updated_at)
-    return StackRow(
-        account=history.account,
-        region=to_json_value(history.region),
-        stack=to_json_value(history.stack),
-        source=history.source,
-        owner=to_json_value(history.owner),
-        level=next((level for level in SeverityLevel if counts[level]), None),
-        levels={level: counts[level] for level in SeverityLevel if counts[level]},
-        exit_status=last.exit_status,
-        resources=last.resources,
-        checked=last.checked,
-        scanned_at=history.scanned_at,
-        updated_at=history.updated_at,
-        oldest_finding=min((finding.timeline.first_seen for finding in findings), default=""),
-        problem=last.problem or ("The last scan failed." if has_failed else ""),
-        report_key=last.report_key,
-        destroyed_at=history.destroyed_at,
-        findings=[_build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
-        suppressed=[_build_finding_row(history, finding) for finding in history.suppressed],
-        gaps=last.gaps,
-        gap_count=last.gap_count,
-        deployment=scanner.deployment,
-        has_gate=scanner.has_gate,
-        interval_minutes=scanner.interval_minutes,
-        state_uri=history.state_uri,
-        alert_due=bool(history.sent.incidents) or any(update.is_due for update in updates),
-        alerted_at=dict(sorted(((u.period, u.status.at) for u in updates if u.period), reverse=True)),
-        used_rules=history.used_rules,
-        is_logged="logged" in history.model_fields_set and not history.pending_events,
-    )
-
-
-def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
-    page = finding.timeline.scan_id and build_html_key(
-        build_report_key(history.stack_id, finding.timeline.last_seen, finding.timeline.scan_id)
-    )
-    return FindingRow(
-        id=history.get_id(finding),
-        severity=finding.level,
-        state=finding.state,
-        logical_id=finding.logical_id,
-        path=finding.path,
-        type=finding.type,
-        construct_path=finding.resource.construct_path,
-        rule=finding.assessment.rule,
-        summary=finding.description,
-        reason=finding.assessment.reason,
-        excerpts=finding.value.excerpts,
-        variant=finding.type and (finding.value.variant or finding.digest),
-        report_key="" if history.last_scan and page == history.last_scan.report_key else page,
-        first_seen=finding.timeline.first_seen,
-        author=finding.attribution.who.summary if finding.attribution.who else "",
-        revertible=finding.assessment.revertible and bool(finding.type),
-        suppression=format_suppression(finding.suppression) if finding.suppression else "",
-    )
-
-
-def build_unscanned_row(stack: StackId, problem: str) -> StackRow:
-    """Build the row of a stack that has no scan result. `problem` must already be redacted."""
-    region, name = to_json_value(stack.region), to_json_value(stack.name)
-    row = StackRow(account=stack.account, region=region, stack=name, source=stack.source)
-    return mark_not_scanned(row, problem)
-
-
-def mark_not_scanned(row: StackRow, problem: str) -> StackRow:
-    """Return the row with a problem, unless it has one. Like a failed scan, that counts as a high finding."""
-    if row.problem:
-        return row
-    levels = row.levels | {SeverityLevel.HIGH: row.levels.get(SeverityLevel.HIGH, 0) + 1}
-    level = next(level for level in SeverityLevel if level in levels)
-    return row.model_copy(update={"problem": to_json_value(problem), "level": level, "levels": levels})
-
-
-def mark_excluded(row: StackRow) -> StackRow:
-    """Return the row with its open findings unchecked. An excluded stack's scan is not overdue."""
-    findings = [replace(finding, state=FindingState.UNKNOWN) for finding in row.findings]
-    levels = dict(Counter(finding.severity for finding in findings))
-    update = {"findings": findings, "levels": levels, "level": next(iter(levels), None)}
-    return row.model_copy(update={**update, "is_excluded": True, "problem": ""})
 
 
 def build_fleet_report(
@@ -352,7 +270,7 @@ def build_fleet_report(
     """
     rows = sorted(rows, key=_get_sort_key)
     stacks = [row for row in rows if not row.destroyed_at]
-    worst = Counter(row.level.value if row.level else GOOD for row in stacks)
+    worst = Counter(row.level or GOOD for row in stacks)
     return FleetReport(
         schema_version=2,
         tool=ToolInfo(name="driftwarden", version=__version__),
@@ -379,5 +297,11 @@ def build_fleet_report(
 
 
 def _get_sort_key(row: StackRow) -> tuple[Any, ...]:
-    rank = row.level.rank if row.level else len(SeverityLevel) + (not row.suppressed)
-    return rank, row.oldest_finding or "9", row.stack, row.account, row.region
+    """Sort by severity, then the stacks with only suppressed findings, then the clean ones."""
+    if row.level:
+        rank = row.level.rank
+    elif row.suppressed:
+        rank = len(SeverityLevel)
+    else:
+        rank = len(SeverityLevel) + 1
+    return rank, row.oldest_finding or _NEVER, row.stack, row.account, row.region

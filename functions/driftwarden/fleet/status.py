@@ -22,8 +22,8 @@ from driftwarden.fleet.report import (
     StackRow,
     UnreadableSource,
     UnwatchedItem,
-    mark_excluded,
 )
+from driftwarden.fleet.rows import mark_excluded
 from driftwarden.fleet.sources import StateSource
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket

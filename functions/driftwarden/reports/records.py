@@ -7,7 +7,7 @@ findings. Each record is therefore validated by a temporary model and then conve
 from dataclasses import MISSING, fields, is_dataclass
 from enum import StrEnum
 from functools import cache
-from typing import Annotated, Any, Final, get_type_hints
+from typing import Annotated, Any, Final, NamedTuple, get_type_hints
 
 from pydantic import AfterValidator, Field, GetCoreSchemaHandler, create_model
 from pydantic.alias_generators import to_camel
@@ -17,7 +17,7 @@ from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import DriftPolicy, Finding, Gap, ResourceResult, Suppression
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import Severity, StateOrigin
+from driftwarden.core.model import Path, Severity, StateOrigin
 from driftwarden.core.versioned import ExtensibleModel
 
 _ALIASES: Final = {"resource_type": "type"}
@@ -34,6 +34,13 @@ _NOT_STORED: Final = frozenset(
 )
 
 
+class _StoredField(NamedTuple):
+    name: str
+    json_key: str
+    default: Any
+    is_required: bool
+
+
 class Record:
     """An annotation for a dataclass. Keyword arguments give the stored type of a field where it differs.
 
@@ -47,8 +54,7 @@ class Record:
     def __get_pydantic_core_schema__(self, cls: Any, handler: GetCoreSchemaHandler) -> core_schema.CoreSchema:
         types = get_type_hints(cls, include_extras=True) | self._stored_types
         definitions: dict[str, Any] = {
-            name: (types[name], Field(alias=key) if is_required else _create_optional_field(key, default))
-            for name, key, default, is_required in _list_fields(cls)
+            item.name: (types[item.name], _create_field(item)) for item in _list_fields(cls)
         }
         model = create_model(cls.__name__, __base__=ExtensibleModel, __doc__=cls.__doc__, **definitions)
 
@@ -68,10 +74,13 @@ class Record:
         )
 
 
-def _create_optional_field(key: str, default: Any) -> Any:
+def _create_field(item: _StoredField) -> Any:
+    if item.is_required:
+        return Field(alias=item.json_key)
     # The dataclass supplies the real default, which need not be JSON. The schema shows only a scalar one.
-    is_scalar = type(default) in (str, int, bool)
-    return Field(default, alias=key) if is_scalar else Field(alias=key, default_factory=object)
+    if type(item.default) in (str, int, bool):
+        return Field(item.default, alias=item.json_key)
+    return Field(alias=item.json_key, default_factory=object)
 
 
 def dump_record(record: Any) -> dict[str, Any]:
@@ -80,7 +89,7 @@ def dump_record(record: Any) -> dict[str, Any]:
     for name, key, default, _ in _list_fields(record.__class__):
         value = getattr(record, name)
         if name == "path":
-            content[key] = value if isinstance(value, str) else format_path(value)
+            content[key] = _dump_path(value)
         elif isinstance(value, StrEnum):
             content[key] = value.value
         elif value != default:
@@ -88,25 +97,30 @@ def dump_record(record: Any) -> dict[str, Any]:
     return content | (getattr(record, "unknown_fields", None) or {})
 
 
+def _dump_path(path: Path | str) -> str:
+    if isinstance(path, str):
+        return path
+    return format_path(path)
+
+
 def _dump_value(value: Any) -> Any:
     if isinstance(value, tuple):
         return list(map(_dump_value, value))
-    return to_json_value(value) if isinstance(value, str) or not is_dataclass(value) else dump_record(value)
+    if isinstance(value, str) or not is_dataclass(value):
+        return to_json_value(value)
+    return dump_record(value)
 
 
 @cache
-def _list_fields(cls: Any) -> list[tuple[str, str, Any, bool]]:
-    """Return the name, JSON key and default of each stored field, and whether it is required."""
-    return [
-        (
-            f.name,
-            _ALIASES.get(f.name) or to_camel(f.name),
-            f.default,
-            f.default is f.default_factory is MISSING,
-        )
-        for f in fields(cls)
-        if f.name not in _NOT_STORED
-    ]
+def _list_fields(cls: Any) -> list[_StoredField]:
+    stored = []
+    for item in fields(cls):
+        if item.name in _NOT_STORED:
+            continue
+        key = _ALIASES.get(item.name) or to_camel(item.name)
+        is_required = item.default is MISSING and item.default_factory is MISSING
+        stored.append(_StoredField(item.name, key, item.default, is_required))
+    return stored
 
 
 _StoredPath = Annotated[str, AfterValidator(parse_path)]

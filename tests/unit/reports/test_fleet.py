@@ -24,9 +24,8 @@ from driftwarden.fleet.report import (
     UnreadableSource,
     UnwatchedItem,
     build_fleet_report,
-    build_row,
-    build_unscanned_row,
 )
+from driftwarden.fleet.rows import build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from scripts.generate.json_schemas import render_schema
 from tests.support.findings.timelines import (

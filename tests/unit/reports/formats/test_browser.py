@@ -15,7 +15,8 @@ from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import build_fleet_report, build_row, build_unscanned_row
+from driftwarden.fleet.report import build_fleet_report
+from driftwarden.fleet.rows import build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import FORMATS
 from tests.support.reports.fixtures import FINISHED

@@ -1,0 +1,129 @@
+"""Builds the rows of a fleet report from the stacks' finding histories."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.history import FindingHistory, LastScan
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.fleet.report import (
+    FindingRow,
+    StackRow,
+)
+from driftwarden.notifications.updates import list_updates
+from driftwarden.reports.display import format_suppression
+from driftwarden.reports.document import ScannerInfo
+from driftwarden.reports.storage.keys import build_html_key, build_report_key
+
+
+def build_row(history: FindingHistory) -> StackRow:
+    """Build a stack's row from its finding history."""
+    findings = history.open_findings
+    last = history.last_scan or LastScan()
+    counts = Counter(finding.level for finding in findings)
+    scanner = last.scanner or ScannerInfo()
+    problem = last.problem
+    if not problem and any(finding.logical_id == SCAN_FAILURE_ID for finding in findings):
+        problem = "The last scan failed."
+    updates = list_updates(history, history.updated_at)
+    return StackRow(
+        account=history.account,
+        region=to_json_value(history.region),
+        stack=to_json_value(history.stack),
+        source=history.source,
+        owner=to_json_value(history.owner),
+        level=next((level for level in SeverityLevel if counts[level]), None),
+        levels={level: counts[level] for level in SeverityLevel if counts[level]},
+        exit_status=last.exit_status,
+        resources=last.resources,
+        checked=last.checked,
+        scanned_at=history.scanned_at,
+        updated_at=history.updated_at,
+        oldest_finding=min((finding.timeline.first_seen for finding in findings), default=""),
+        problem=problem,
+        report_key=last.report_key,
+        destroyed_at=history.destroyed_at,
+        findings=[_build_finding_row(history, f) for f in findings if f.logical_id != SCAN_FAILURE_ID],
+        suppressed=[_build_finding_row(history, finding) for finding in history.suppressed],
+        gaps=last.gaps,
+        gap_count=last.gap_count,
+        deployment=scanner.deployment,
+        has_gate=scanner.has_gate,
+        interval_minutes=scanner.interval_minutes,
+        state_uri=history.state_uri,
+        alert_due=bool(history.sent.incidents) or any(update.is_due for update in updates),
+        alerted_at=dict(sorted(((u.period, u.status.at) for u in updates if u.period), reverse=True)),
+        used_rules=history.used_rules,
+        is_logged="logged" in history.model_fields_set and not history.pending_events,
+    )
+
+
+def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:
+    variant = ""
+    if not finding.is_scan_health:
+        variant = finding.value.variant or finding.digest
+    author = ""
+    if finding.attribution.who:
+        author = finding.attribution.who.summary
+    suppression = ""
+    if finding.suppression:
+        suppression = format_suppression(finding.suppression)
+
+    return FindingRow(
+        id=history.get_id(finding),
+        severity=finding.level,
+        state=finding.state,
+        logical_id=finding.logical_id,
+        path=finding.path,
+        type=finding.type,
+        construct_path=finding.resource.construct_path,
+        rule=finding.assessment.rule,
+        summary=finding.description,
+        reason=finding.assessment.reason,
+        excerpts=finding.value.excerpts,
+        variant=variant,
+        report_key=_find_earlier_page(history, finding),
+        first_seen=finding.timeline.first_seen,
+        author=author,
+        revertible=finding.assessment.revertible and not finding.is_scan_health,
+        suppression=suppression,
+    )
+
+
+def _find_earlier_page(history: FindingHistory, finding: TrackedFinding) -> str:
+    """Return the key of the last page that shows the finding, unless that is the stack's latest page."""
+    timeline = finding.timeline
+    if not timeline.scan_id:
+        return ""
+    page = build_html_key(build_report_key(history.stack_id, timeline.last_seen, timeline.scan_id))
+    if history.last_scan and page == history.last_scan.report_key:
+        return ""
+    return page
+
+
+def build_unscanned_row(stack: StackId, problem: str) -> StackRow:
+    """Build the row of a stack that has no scan result. `problem` must already be redacted."""
+    region = to_json_value(stack.region)
+    name = to_json_value(stack.name)
+    row = StackRow(account=stack.account, region=region, stack=name, source=stack.source)
+    return mark_not_scanned(row, problem)
+
+
+def mark_not_scanned(row: StackRow, problem: str) -> StackRow:
+    """Return the row with a problem, unless it has one. Like a failed scan, that counts as a high finding."""
+    if row.problem:
+        return row
+    levels = row.levels | {SeverityLevel.HIGH: row.levels.get(SeverityLevel.HIGH, 0) + 1}
+    level = next(level for level in SeverityLevel if level in levels)
+    return row.model_copy(update={"problem": to_json_value(problem), "level": level, "levels": levels})
+
+
+def mark_excluded(row: StackRow) -> StackRow:
+    """Return the row with its open findings unchecked. An excluded stack's scan is not overdue."""
+    findings = [replace(finding, state=FindingState.UNKNOWN) for finding in row.findings]
+    levels = dict(Counter(finding.severity for finding in findings))
+    update = {"findings": findings, "levels": levels, "level": next(iter(levels), None)}
+    return row.model_copy(update={**update, "is_excluded": True, "problem": ""})
