@@ -40,11 +40,15 @@ def read_marks(history: EventHistory, account: str, region: str, previous: Regio
     since = shift_timestamp(min(before.read_until, until), -EVENT_HISTORY_LAG)
     # A run of 0.4.0 does not extend `covered`, and its scans do not record the narrower marks.
     covered = before.covered if before.covered and before.covered[1] == before.read_until else None
-    known, event_ids, written, problem = set(before.event_ids), [], set[str](), ""
+    known = set(before.event_ids)
+    event_ids = []
+    written = set[str]()
+    problem = ""
     writes = defaultdict(set, {source: set(windows) for source, windows in before.writes.items()})
     try:
         for record in history.iter_writes(region, (since, shift_timestamp(until))):
-            at, event_id = str(record.get("eventTime", until)), str(record.get("eventID") or "")
+            at = str(record.get("eventTime", until))
+            event_id = str(record.get("eventID") or "")
             # This run's scan may not see a recent write yet, so the write counts as new again later.
             key = f"{event_id} recent" if at > recent else event_id
             if key not in known:

@@ -91,10 +91,12 @@ def explain_result(result: ResourceScanResult) -> list[Explanation]:
 
 def _explain_difference(difference: Difference) -> Decision:
     if difference.suppression and difference.is_expected:
-        by, at = difference.suppression.by, difference.suppression.at
+        by = difference.suppression.by
+        at = difference.suppression.at
         is_foreign = difference.suppression.kind is SuppressionKind.OTHER_STACK
         rule = f"Declared by {by}." if is_foreign else f"The value was accepted by {by} at {at}."
-        rule = f"It is a {difference.suppression.reason}." if difference.suppression.recheck_at else rule
+        if difference.suppression.recheck_at:
+            rule = f"It is a {difference.suppression.reason}."
         return Decision(difference.path, Verdict.EXPLAINED, rule)
     rule = _RULES_BY_SOURCE.get(difference.source) or _RULES_BY_KIND.get(
         difference.kind, "No rule treats these values as equivalent"
@@ -140,7 +142,8 @@ def _describe(prop: PropertyContext, decision: Decision) -> tuple[str, str, str]
         return decision.rule, "", ""
     for step in decision.path:
         prop = prop.get_child(step) if isinstance(step, str) else prop.element
-    spec, shape = get_declaration(prop.rules.schema.name), prop.shape
+    spec = get_declaration(prop.rules.schema.name)
+    shape = prop.shape
     kind = prop.declared_kind or prop.value_kind or (ComparisonKind.SET if shape.unordered else None)
     name = (
         f"a list keyed by {', '.join(kind.key_fields)}"

@@ -197,7 +197,8 @@ def rescan_resource(
     result = scanner.scan_resource(scanner.state.records[record.logical_id])
     (result,) = _compare_with_snapshot(scanner, [result], settings)
     (result,) = _verify_results(scanner, [result])
-    result = result if settings.includes_unsettled else exclude_unsettled(result)
+    if not settings.includes_unsettled:
+        result = exclude_unsettled(result)
     return _create_evaluator(scanner, settings, RuleUsage()).evaluate(result)
 
 
@@ -309,7 +310,8 @@ def _create_scanners(
     rate_limiter: RateLimiter | None = None,
 ) -> list[ResourceScanner]:
     """Create a scanner per stack. For a partial scan, also collect the unselected resources' secrets."""
-    rate_limiter, scheduler = rate_limiter or RateLimiter(), ReadScheduler()
+    rate_limiter = rate_limiter or RateLimiter()
+    scheduler = ReadScheduler()
     scanners = [
         create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
         for state in states
@@ -375,7 +377,9 @@ def _create_evaluator(scanner: ResourceScanner, settings: ScanSettings, usage: R
 def _evaluate_stack(
     scanner: ResourceScanner, found: Sequence[ResourceScanResult], settings: ScanSettings, usage: RuleUsage
 ) -> StackScanDetails:
-    state, only, redactor = scanner.state, settings.only, scanner.resolver.redactor
+    state = scanner.state
+    only = settings.only
+    redactor = scanner.resolver.redactor
     evaluator = _create_evaluator(scanner, settings, usage)
     results = tuple(
         map(evaluator.evaluate, found if settings.includes_unsettled else map(exclude_unsettled, found))

@@ -56,7 +56,9 @@ class EventHistory:
         deadline: float = math.inf,
         load_marks: Callable[[], Iterable[RegionMarks]] = tuple,
     ) -> None:
-        self.clients, self._deadline, self._load_marks = clients, deadline, load_marks
+        self.clients = clients
+        self._deadline = deadline
+        self._load_marks = load_marks
         self._read: dict[str, list[Window]] = defaultdict(list)
         self._records: dict[str, dict[str, Record]] = defaultdict(dict)
         self._searched: set[tuple[str, Window]] = set()
@@ -121,9 +123,11 @@ class EventHistory:
         Raises:
             EventHistoryError: This or an earlier request failed.
         """
-        source, home = get_event_source(resource_type), get_event_region(resource_type, region)
+        source = get_event_source(resource_type)
+        home = get_event_region(resource_type, region)
         # Cloud Control logs a write to a global service in the caller's region.
-        regions, is_complete = dict.fromkeys((home, region)), True
+        regions = dict.fromkeys((home, region))
+        is_complete = True
         for place in regions:
             marks = self._marks.get(place)
             idle = marks.list_idle_windows(source, skips_latest=skips_latest) if marks else []

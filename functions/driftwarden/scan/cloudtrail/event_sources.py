@@ -67,7 +67,8 @@ def get_event_source(resource_type: str) -> str:
         return reader.service + _SUFFIX
     service = resource_type.removeprefix("AWS::").partition("::")[0]
     # A second version of a service, such as `ApiGatewayV2`, logs under the name of the first.
-    name, schema = service.removesuffix("V2").lower(), get_schema(resource_type)
+    name = service.removesuffix("V2").lower()
+    schema = get_schema(resource_type)
     # IAM actions have the hyphens: `NetworkFirewall` is `network-firewall`.
     actions = (*schema.read_actions, *schema.update_actions) if schema else ()
     prefixes = (action.partition(":")[0] for action in actions)
@@ -78,7 +79,8 @@ def get_event_source(resource_type: str) -> str:
 @cache
 def list_read_actions(resource_type: str) -> tuple[str, ...]:
     """Return the IAM actions with which a type's reader or schema reads its settings."""
-    schema, parent = get_schema(resource_type), find_parent_type(resource_type)
+    schema = get_schema(resource_type)
+    parent = find_parent_type(resource_type)
     actions = list(schema.read_actions if schema else ())
     if spec := get_declaration(resource_type):
         listings = (call for children in (parent.children if parent else ()) for call in children.calls)
@@ -103,10 +105,12 @@ def list_written_sources(record: Mapping[str, Any]) -> set[str]:
 
     `CLOUD_CONTROL` is returned only for a request without a type name, which can write to any service.
     """
-    service, request = str(record.get("eventSource")).removesuffix(_SUFFIX), record.get("requestParameters")
+    service = str(record.get("eventSource")).removesuffix(_SUFFIX)
+    request = record.get("requestParameters")
     arns = iter_strings(request) if service == "tagging" else ()
     names = [service, *(match[1] for arn in arns if (match := re.match(r"arn:[\w-]+:([\w-]{1,40}):", arn)))]
-    names += [_MULTI_REGION] if _MULTI_REGION in str(record.get("eventName")) else []
+    if _MULTI_REGION in str(record.get("eventName")):
+        names.append(_MULTI_REGION)
     types = get_value(request, ("typeName",)) if service in ("cloudcontrolapi", "cloudformation") else None
     sources = {*map(_to_event_source, names), *map(get_event_source, iter_strings(types))}
     return sources - {CLOUD_CONTROL} or sources
@@ -119,7 +123,9 @@ def _to_event_source(prefix: str) -> str:
 def get_source_region(source: str, region: str) -> str:
     """Return the region that logs an `eventSource` for the stacks of `region`."""
     home = _GLOBAL_SERVICES.get(source.removesuffix(_SUFFIX))
-    return _HOME_REGIONS.get(get_partition(region), home) if home else region
+    if not home:
+        return region
+    return _HOME_REGIONS.get(get_partition(region), home)
 
 
 def get_event_region(resource_type: str, region: str) -> str:

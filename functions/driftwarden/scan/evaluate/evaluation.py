@@ -162,7 +162,8 @@ class StackEvaluator:
         return tuple(apply_selection(self._only, result.record.logical_id, item) for item in decided)
 
     def _rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
-        record, baseline = result.record, result.resolved_baseline
+        record = result.record
+        baseline = result.resolved_baseline
         severity = self._rater.rate(result, difference)
         # An earlier version of a rotated secret is rated where it is found.
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))

@@ -36,7 +36,8 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
     Raises:
         UsageError: An id is short, no finding has it, or its finding has no identity.
     """
-    selected, by_id = [], {finding.id: finding for finding in reversed(findings)}
+    selected = []
+    by_id = {finding.id: finding for finding in reversed(findings)}
     for text in sorted(set(ids)):
         require_full_id(text)
         finding = by_id[complete_id(text, by_id)]
@@ -64,4 +65,6 @@ def _describe_identity(finding: Finding) -> str | None:
     # The level from a rule file is left out, because the CLI can use another file than the scanner.
     level = finding.severity.built_in_level or finding.severity.level
     parts = [re.sub(r'~\d+("?)$', r"\1", path), finding.live is ABSENT, level, value]
-    return None if value == MASK else json.dumps(parts, sort_keys=True)
+    if value == MASK:
+        return None
+    return json.dumps(parts, sort_keys=True)

@@ -46,7 +46,9 @@ def _find_declared_page(record: ResourceState) -> str:
             return ""
         page = page.replace(f"{{{name}}}", _encode(value))
     # The CloudWatch Logs console encodes names twice, with `$` for the outer `%`.
-    return page.replace("%", "$25") if "#logsV2:" in page else page
+    if "#logsV2:" not in page:
+        return page
+    return page.replace("%", "$25")
 
 
 def _build_generic_page(record: ResourceState) -> str:

@@ -102,5 +102,9 @@ def _split_id(physical_id: str) -> Iterator[str]:
 def _shorten(identifier: str) -> str:
     """Return the name in an ARN or a queue's URL, or "". A revision stays part of the name."""
     if match := _ARN.match(identifier):
-        return match[4] if match[1] in _KINDLESS_SERVICES else re.sub("^[^/:]+[/:]", "", match[4])
-    return identifier.rpartition("/")[2] if classify_id(identifier) == "url" else ""
+        if match[1] in _KINDLESS_SERVICES:
+            return match[4]
+        return re.sub("^[^/:]+[/:]", "", match[4])
+    if classify_id(identifier) != "url":
+        return ""
+    return identifier.rpartition("/")[2]

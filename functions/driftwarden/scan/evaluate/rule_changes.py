@@ -104,7 +104,8 @@ class RuleChangeRecorder:
         self, record: RuleRecord, rules: Mapping[str, FileRule]
     ) -> tuple[RuleRecord, list[Notice]]:
         """Return the record with these rules, and a notice for each change."""
-        texts, now = {key: self._describe(rule) for key, rule in rules.items()}, format_timestamp(self.now)
+        texts = {key: self._describe(rule) for key, rule in rules.items()}
+        now = format_timestamp(self.now)
         if not record.changed_at:
             record = record.model_copy(update={"changed_at": now, "rules": texts, "inherited": [*texts]})
         added, removed = record.find_changes(rules, self.history)

@@ -31,7 +31,9 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
     selected = [record for record in records if rule.matches_resource(record)]
     if not selected:
         is_unknown = _is_literal(rule.resource_type) and get_schema(rule.resource_type) is None
-        return f"{rule.resource_type} is not a known resource type" if is_unknown else ""
+        if not is_unknown:
+            return ""
+        return f"{rule.resource_type} is not a known resource type"
     if not rule.path:
         return ""
     types = {record.resource_type for record in selected}
@@ -62,7 +64,9 @@ def rate_rule(rule: FileRule, rules: Iterable[FileRule]) -> SeverityLevel:
     worst = min([max(ceilings, key=_get_rank, default=SeverityLevel.CRITICAL), *raised], key=_get_rank)
     if isinstance(rule, SeverityRule) and rule.level.is_at_least(worst):
         return SeverityLevel.LOW
-    return max(worst, rule.max_severity, key=_get_rank) if isinstance(rule, IgnoreRule) else worst
+    if not isinstance(rule, IgnoreRule):
+        return worst
+    return max(worst, rule.max_severity, key=_get_rank)
 
 
 @cache
@@ -101,7 +105,8 @@ def _find_element_problem(type_name: str, path: Path) -> str:
 
 
 def _list_property_names(type_name: str) -> list[str]:
-    spec, parent = get_declaration(type_name), find_parent_type(type_name)
+    spec = get_declaration(type_name)
+    parent = find_parent_type(type_name)
     return [
         *get_property(type_name, ()).shape.properties,
         *((*spec.properties, *spec.non_schema_fields, *spec.defined_children) if spec else ()),

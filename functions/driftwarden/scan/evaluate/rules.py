@@ -167,7 +167,8 @@ class RuleMatcher:
         gaps = [self._acknowledge(record, gap) if gap.fixable else gap for gap in resource.gaps]
         if resource.cause in _READ_CAUSES and not any(gap.fixable for gap in gaps):
             whole = self._acknowledge(record, Gap(path=(), reason=resource.reason, fixable=True))
-            gaps += [whole] if whole.acknowledged_by else []
+            if whole.acknowledged_by:
+                gaps.append(whole)
         return replace(resource, gaps=tuple(gaps))
 
     def _acknowledge(self, record: ResourceState, gap: Gap) -> Gap:
@@ -181,11 +182,15 @@ class RuleMatcher:
 
     def _find_routine(self, candidate: _Candidate, level: SeverityLevel) -> Suppression | None:
         """Anyone can give a stack a tool's name, so a critical change is never routine."""
-        tool, item, kind = self._tool, candidate.difference, candidate.result.record.resource_type
+        tool = self._tool
+        item = candidate.difference
+        kind = candidate.result.record.resource_type
         if tool is None or level is SeverityLevel.CRITICAL:
             return None
         reason = tool.find_routine_change(kind, item.path, item.expected, item.live)
-        return Suppression(kind=SuppressionKind.RULE, reason=reason, managed_by=tool.name) if reason else None
+        if not reason:
+            return None
+        return Suppression(kind=SuppressionKind.RULE, reason=reason, managed_by=tool.name)
 
     def _find_trusted_roles(self, candidate: _Candidate, level: SeverityLevel) -> dict[str, Suppression]:
         """Return each role whose rules would hide the finding if it were the confirmed author."""

@@ -21,7 +21,8 @@ def find_unsettled(record: ResourceState, path: Path) -> set[str]:
     """Return the unsettled properties that determine a path, such as `Code` for `CodeSha256`."""
     if not (record.unsettled and path):
         return set()
-    spec, name = get_declaration(record.resource_type), str(path[0])
+    spec = get_declaration(record.resource_type)
+    name = str(path[0])
     sources = spec.derived_from.get(name, ()) if spec else ()
     return {name, *get_aliases(record.resource_type, name), *sources} & {*record.unsettled}
 

@@ -30,9 +30,11 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
     spec = get_declaration(record.resource_type)
     attribute = spec.attributes.get(name) if spec else None
     if spec and isinstance(attribute, LiveAttribute):
-        reader, path = _build_reader(spec, attribute), "Value"
+        reader = _build_reader(spec, attribute)
+        path = "Value"
     else:
-        reader, path = select_reader(record), name
+        reader = select_reader(record)
+        path = name
     result = run_read(ReadContext(reader, replace(record, observed={}), access, {}))
     if isinstance(result, DeletedResource):
         raise ResourceMissing(f"{record.logical_id} was deleted")
@@ -41,7 +43,9 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
     value = get_path(result.properties, path)
     if value is ABSENT:
         raise ValueUnavailable("AWS did not return the attribute")
-    return str(value) if isinstance(value, int) else value
+    if not isinstance(value, int):
+        return value
+    return str(value)
 
 
 def _build_reader(spec: ResourceType, attribute: LiveAttribute) -> ResourceType:

@@ -61,7 +61,8 @@ class BatchRequest:
             log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
 
     def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
-        operation, region = self.batch.operation, self.access.region
+        operation = self.batch.operation
+        region = self.access.region
         params = map_leaves(self.params, lambda leaf: list(self.targets) if leaf is RESOURCE_NAMES else leaf)
         if self.batch.paginate:
             return self.access.paginate(self.service, operation, params, region)
@@ -79,7 +80,9 @@ class BatchRequest:
     def _max_pages(self) -> int:
         """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
         saved = sum(len(prefetched) for prefetched in self.targets.values())
-        return 0 if self.batch.max_names else max(1, saved // _CALLS_PER_PAGE)
+        if self.batch.max_names:
+            return 0
+        return max(1, saved // _CALLS_PER_PAGE)
 
 
 def plan_batch_requests(
@@ -89,7 +92,8 @@ def plan_batch_requests(
     requests: dict[str, BatchRequest] = {}
     for context, prefetched in contexts:
         for batch in context.spec.batches:
-            params, name = context.fill(batch.params), context.fill(batch.name)
+            params = context.fill(batch.params)
+            name = context.fill(batch.name)
             if ABSENT in (params, name):
                 continue
             service = batch.service or context.spec.service
@@ -118,7 +122,9 @@ def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedRespons
 
     def respond(build_response: Callable[[Any, Mapping[str, Any]], Any], request: Mapping[str, Any]) -> Any:
         joined = _join_item(batch, item, prefetched)
-        return joined if joined is ABSENT else build_response(joined, request)
+        if joined is ABSENT:
+            return joined
+        return build_response(joined, request)
 
     # Keep the raw item for batches that join with this one.
     responders = {

@@ -141,7 +141,9 @@ class ChildReadContext(ReadContext):
         if listing is None or self._listings is None:
             return None
         index = self._listings.load(listing, call, self)
-        return None if index is None else index.get(request[listing.parameter], [])
+        if index is None:
+            return None
+        return index.get(request[listing.parameter], [])
 
     def _request(self, call: Call, request: Mapping[str, Any]) -> Any:
         # Lambda and IAM use the parent's not-found code for a missing policy or login. A parent that was
@@ -161,4 +163,6 @@ class ChildReadContext(ReadContext):
         if isinstance(response, dict):
             response.pop("ResponseMetadata", None)
         result = response if call.paginate else get_path(response, path)
-        return [] if result is ABSENT else result
+        if result is ABSENT:
+            return []
+        return result

@@ -36,14 +36,17 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
 
     That reader also confirms a deletion if the identifier was derived from CloudFormation's id.
     """
-    result, record = _get_resource(context), context.record
+    result = _get_resource(context)
+    record = context.record
     declaration = get_declaration(record.resource_type)
     if isinstance(result, LiveResource) and declaration and declaration.supplement:
         extra = _read_with(declaration.supplement, context)
         if isinstance(extra, LiveResource):
             return LiveResource({**result.properties, **extra.properties})
         # Cloud Control has just found the resource, so the supplement's properties are a gap.
-        return result if extra == DeletedResource() else extra
+        if extra == DeletedResource():
+            return result
+        return extra
     is_uncertain = isinstance(result, UnsupportedResource) or (
         result == DeletedResource() and record.source_id
     )
@@ -70,7 +73,8 @@ def _get_resource(context: ReadContext) -> ReadResult:
         return UnsupportedResource(
             f"Cloud Control returns {resource_type} in a different shape than the template"
         )
-    result, spec = read_declared_type(context), get_declaration(resource_type)
+    result = read_declared_type(context)
+    spec = get_declaration(resource_type)
     if spec and spec.optional_read and _is_denied(result):
         return UnsupportedResource(spec.optional_read)
     if not is_identifier and (result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)):

@@ -45,7 +45,8 @@ def hash_asset(access: ReadAccess, code: Mapping[str, Any]) -> tuple[str, dateti
     request = {"Bucket": code["S3Bucket"], "Key": code["S3Key"]}
     if code.get("S3ObjectVersion"):
         request["VersionId"] = code["S3ObjectVersion"]
-    response, digest = access.request("s3", "GetObject", request, access.region), hashlib.sha256()
+    response = access.request("s3", "GetObject", request, access.region)
+    digest = hashlib.sha256()
     with closing(response["Body"]) as body:
         if response["ContentLength"] > MAX_ASSET_BYTES:
             raise ValueUnavailable("the asset is larger than a Lambda package can be")
@@ -96,7 +97,9 @@ def match_inline_code(package: bytes, text: str) -> tuple[str, list[str]] | None
     # CloudFormation returns a template with `?` in place of each non-ASCII character.
     expected = restore_text(text.strip(string.whitespace), sources)
     skipped = [name for name, _ in files if _HELPER_FILE.fullmatch(name)]
-    return (hashlib.sha256(repr(files).encode()).hexdigest(), skipped) if sources == [expected] else None
+    if sources == [expected]:
+        return hashlib.sha256(repr(files).encode()).hexdigest(), skipped
+    return None
 
 
 def _read_entry(archive: ZipFile, entry: ZipInfo) -> bytes:

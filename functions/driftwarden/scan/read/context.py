@@ -172,9 +172,12 @@ class ReadContext:
         head, _, rest = path.partition(".")
         value = self._resolve_root(head)
         if value is ABSENT and head not in self.responses:
-            value, rest = self.responses.get("main", ABSENT), path
+            value = self.responses.get("main", ABSENT)
+            rest = path
         found = get_path(value, rest)
-        return default if found is ABSENT else found
+        if found is ABSENT:
+            return default
+        return found
 
     def _resolve_root(self, head: str) -> Any:
         if head == "id":
@@ -208,7 +211,9 @@ class ReadContext:
             return _propagate_absent({k: self.fill(v) for k, v in template.items()})
         if isinstance(template, list | tuple):
             return _propagate_absent([self.fill(v) for v in template])
-        return self._fill_text(template) if isinstance(template, str) else template
+        if not isinstance(template, str):
+            return template
+        return self._fill_text(template)
 
     def _fill_text(self, template: str) -> Any:
         full_match = _PLACEHOLDER.fullmatch(template)
@@ -251,7 +256,9 @@ class ReadContext:
             return send()
         prefetched = None if region else self.prefetch_cache.get_prefetched(operation, params)
         if prefetched is not None:
-            return _merge_pages(iter([prefetched]), paginate_path) if paginate_path else prefetched
+            if not paginate_path:
+                return prefetched
+            return _merge_pages(iter([prefetched]), paginate_path)
         return self.prefetch_cache.fetch_direct((operation, params, region), send)
 
     def _call(
@@ -303,7 +310,9 @@ class ReadContext:
         joined = _merge_pages(
             self.access.paginate(service, declared.operation, params, region, tokens), paginate_path
         )
-        return declared.default if joined is ABSENT else joined
+        if joined is not ABSENT:
+            return joined
+        return declared.default
 
 
 def _create_paginator(client: Any, operation: str, request_token: str, response_token: str) -> Paginator:
@@ -315,7 +324,9 @@ def _create_paginator(client: Any, operation: str, request_token: str, response_
 def _merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
     if list_path != ALL_LISTS:
         found = [part for page in pages if (part := get_path(page, list_path)) is not ABSENT]
-        return [item for part in found for item in part] if found else ABSENT
+        if not found:
+            return ABSENT
+        return [item for part in found for item in part]
     lists: dict[str, list[Any]] = {}
     for page in pages:
         for name, value in page.items():
@@ -325,12 +336,16 @@ def _merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
 
 
 def _unwrap_id(value: Any) -> Any:
-    return str(value) if isinstance(value, PhysicalId) else value
+    if not isinstance(value, PhysicalId):
+        return value
+    return str(value)
 
 
 def _propagate_absent(filled: Any) -> Any:
     values = filled.values() if isinstance(filled, dict) else filled
-    return ABSENT if any(v is ABSENT for v in values) else filled
+    if any(v is ABSENT for v in values):
+        return ABSENT
+    return filled
 
 
 def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:

@@ -75,7 +75,8 @@ def is_missing_object(error: Exception) -> bool:
 
 
 def _explain_error(error: ClientError, bucket: str) -> ValueUnavailable:
-    code, action = get_error_code(error), find_denied_action(get_error_message(error))
+    code = get_error_code(error)
+    action = find_denied_action(get_error_message(error))
     if is_missing_object(error):
         return ValueUnavailable("the S3 object no longer exists")
     if action == "kms:Decrypt":

@@ -98,9 +98,9 @@ def _keep_if_declared(declared: bool, fields: Any, name: str, *inner: str) -> An
     if not isinstance(fields, Mapping):
         return fields
     if inner:
-        return (
-            {**fields, name: _keep_if_declared(declared, fields[name], *inner)} if name in fields else fields
-        )
+        if name not in fields:
+            return fields
+        return {**fields, name: _keep_if_declared(declared, fields[name], *inner)}
     if declared:
         return {name: None, **fields}
     return {key: value for key, value in fields.items() if key != name}
@@ -129,7 +129,9 @@ def read_property(name: str, prop: Prop, context: ReadContext) -> Any:
             prop.convert if context.record.observed is not None else prop.convert_uncaptured or prop.convert
         )
         value = ABSENT if raw_value is ABSENT else convert(raw_value)
-    return prop.empty if value is ABSENT else value
+    if value is not ABSENT:
+        return value
+    return prop.empty
 
 
 def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
@@ -194,14 +196,18 @@ def _run_sub_call(call: Call, context: ReadContext) -> Any:
     if callable(call.result_path):
         return call.result_path(response, context)
     part = response if call.paginate else get_path(response, call.result_path)
-    return call.default if part is ABSENT else part
+    if part is not ABSENT:
+        return part
+    return call.default
 
 
 def _infer_result(call: Call, context: ReadContext) -> Any:
     """Infer a sub-call's result from earlier responses, or return UNKNOWN."""
     if call.skip_if and call.skip_if(context):
         return ABSENT
-    return context.get(call.cached_path, UNKNOWN) if call.cached_path else UNKNOWN
+    if not call.cached_path:
+        return UNKNOWN
+    return context.get(call.cached_path, UNKNOWN)
 
 
 def _send_call(

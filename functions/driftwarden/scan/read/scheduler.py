@@ -74,7 +74,8 @@ class ReadScheduler:
         requested = frozenset(jobs)
         dependencies = dict.fromkeys(dependency for job in jobs for dependency in job.depends_on)
         # A previous run can leave events behind, such as those of helper jobs that it cancelled.
-        self._events, self._active = SimpleQueue(), 0
+        self._events = SimpleQueue()
+        self._active = 0
         self._queues = queues = _JobQueues((*dependencies, *jobs))
         threads = ThreadPoolExecutor(MAX_ACTIVE_THREADS + _MAX_SLEEPING_THREADS, thread_name_prefix="read")
 

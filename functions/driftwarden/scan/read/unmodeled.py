@@ -28,7 +28,8 @@ def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict
     marked = dict(live)
     baseline = {**context.record.properties, **context.record.baseline}
     for name, prop in context.spec.readable_properties.items():
-        expected, value = baseline.get(name), live.get(name, ABSENT)
+        expected = baseline.get(name)
+        value = live.get(name, ABSENT)
         if expected is None or expected == value or prop.read:
             continue
         if value in (ABSENT, prop.empty) and _find_response_shape(context, name) is ABSENT:
@@ -67,7 +68,9 @@ def _find_response_shape(context: ReadContext, name: str) -> Any:
             return None
         field = rest.partition(".")[0]
         is_modeled = any(field in shape.members for shape in _iter_structures(output, set()))
-        return ABSENT if field and not is_modeled else None
+        if field and not is_modeled:
+            return ABSENT
+        return None
     return _descend(output, f"{call.result_path}.{rest}")
 
 
@@ -84,7 +87,8 @@ def find_result_shape(context: ReadContext, call: Call, result: Any) -> Any:
 
 def is_omitted_by_aws(context: ReadContext, name: str) -> bool:
     """Return whether the service model has a response field of this name, but no stored response does."""
-    field, calls = context.spec.to_api_name(name), (*context.spec.calls, *context.spec.extra_read_calls)
+    field = context.spec.to_api_name(name)
+    calls = (*context.spec.calls, *context.spec.extra_read_calls)
     shapes = (shape for call in calls for shape in _iter_structures(_get_output_shape(context, call), set()))
     return any(field in s.members for s in shapes) and field not in dict(iter_fields(context.responses))
 

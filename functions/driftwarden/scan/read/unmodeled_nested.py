@@ -92,7 +92,8 @@ def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
 
 def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhere: bool) -> Any:
     """Return the property `path[0]` as it is if the responses have the field `path[-1]`."""
-    spec, name = context.spec, str(path[0])
+    spec = context.spec
+    name = str(path[0])
     field = spec.to_api_name(str(path[-1]))
     value = recase_keys(False)(expected) if spec.camel_case_api else expected
     probe = OfflineContext(spec, context.record, context.access, context.siblings, context.properties)
@@ -120,4 +121,6 @@ def _add_field(node: Any, shape: Any, added: Properties, everywhere: bool) -> An
         return node
     fields = {key: _add_field(item, shape.members.get(key), added, everywhere) for key, item in node.items()}
     is_modeled = not {*map(str.lower, added)}.isdisjoint(map(str.lower, shape.members))
-    return fields if is_modeled and not everywhere else {**added, **fields}
+    if is_modeled and not everywhere:
+        return fields
+    return {**added, **fields}

@@ -23,7 +23,8 @@ from driftwarden.scan.read.unmodeled_nested import PROBE_ERRORS, OfflineContext,
 
 def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[ResourceState, list[Gap]]:
     """Return the record without the captured fields that the read cannot return, and a gap for each."""
-    record, gaps = context.record, []
+    record = context.record
+    gaps = []
     # Cloud Control returns to us whatever it returned to cdkd.
     if record.observed is None or record.provisioned_by == "cc-api":
         return record, []
@@ -35,7 +36,8 @@ def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[Resource
             return value
         kept = {}
         for name, item in value.items():
-            child, inner = prop.get_child(prop.get_schema_name(name)), (*path, name)
+            child = prop.get_child(prop.get_schema_name(name))
+            inner = (*path, name)
             if returned := list(_iter_values(live, inner)):
                 kept[name] = item if item in returned or UNKNOWN in returned else prune(child, item, inner)
             elif _is_unread(context, child, inner, item):
@@ -50,7 +52,8 @@ def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[Resource
 
 def _is_unread(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
     """Return whether a captured value can be missing from the read although AWS has it."""
-    spec, name = context.spec, str(path[0])
+    spec = context.spec
+    name = str(path[0])
     if prop.is_unread:
         return True
     if prop.is_unknown or (prop.never_read_back and not prop.free):

@@ -227,7 +227,9 @@ class AdditionScan:
         """Check the stacks that are unreadable, and the resources that are hidden, failed or unfinished."""
         if not children:
             return []
-        context, parent, region = self._context, self.read.record, self.read.region
+        context = self._context
+        parent = self.read.record
+        region = self.read.region
         types = [declaration.resource_type for declaration in collection.declared_by]
         others = list(iter_declarations(context, *types, *([SDK_CALL_TYPE] if collection.created_by else ())))
         removed = [other.is_deployed for other in others if is_being_removed(other)]
@@ -271,7 +273,9 @@ class AdditionScan:
     def _describe(self, collection: ChildCollection, child: Child) -> Child | None:
         """Return the child with its details, or record the failure and return None."""
         try:
-            return {**child, **collection.describe(child, self.read)} if collection.describe else child
+            if not collection.describe:
+                return child
+            return {**child, **collection.describe(child, self.read)}
         except ReadError as error:
             self.failures[collection.name] = str(error)
             return None

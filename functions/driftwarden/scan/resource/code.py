@@ -69,7 +69,8 @@ def verify_code(
         record = result.record
         check = CodeCheck(declaration=digest_declaration(record, _CODE))
         stored = earlier.get(record.logical_id)
-        check = stored if stored and stored.declaration == check.declaration else check
+        if stored and stored.declaration == check.declaration:
+            check = stored
         try:
             return _add_difference(result, _update_check(scanner.access, result, check, deadline))
         except (BotoCoreError, ClientError, ValueUnavailable, HTTPError) as error:
@@ -107,7 +108,8 @@ def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
 def _update_check(
     access: ReadAccess, result: ResourceScanResult, check: CodeCheck, deadline: float
 ) -> CodeCheck:
-    record, code = result.record, result.record.properties["Code"]
+    record = result.record
+    code = result.record.properties["Code"]
     get_function = cache(
         partial(access.request, "lambda", "GetFunction", {"FunctionName": record.physical_id}, access.region)
     )
@@ -132,7 +134,8 @@ def _update_check(
 
 def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Mapping[str, Any]) -> CodeCheck:
     """Compare files, because an archive contains timestamps and so has no predictable hash."""
-    live, match = function["Configuration"][CODE_HASH], None
+    live = function["Configuration"][CODE_HASH]
+    match = None
     if function["Configuration"]["CodeSize"] <= MAX_INLINE_BYTES:
         if not (url := function.get("Code", {}).get("Location", "")).startswith("http"):
             raise ValueUnavailable("Lambda returned no link to the package")

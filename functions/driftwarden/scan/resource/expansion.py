@@ -35,7 +35,8 @@ def expand_record(
         context: The stack's account, region and other resources.
         download: None if AWS cannot be called. The result then has no children, because they need reads.
     """
-    spec, gaps = get_declaration(record.resource_type), []
+    spec = get_declaration(record.resource_type)
+    gaps = []
     for expansion in spec.expansions if spec else ():
         if source := next((name for name in expansion.sources if record.properties.get(name)), ""):
             expander = _Expander(expansion, source, record, context, download)
@@ -95,7 +96,9 @@ class _Expander:
 
     def run(self) -> ResourceState:
         """Return the record with the defined values in place of the inputs."""
-        record, expansion, values = self.record, self._expansion, self._expand()
+        record = self.record
+        expansion = self._expansion
+        values = self._expand()
         values = {k: v for k, v in values.items() if self._download or k not in expansion.children}
         replaced = {*expansion.inputs, *values}
         # A capture cannot overrule the definition, because it has no children or may contain an edit.

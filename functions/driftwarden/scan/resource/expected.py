@@ -64,11 +64,14 @@ class ExpectedState:
         ]
 
     def _get_source(self, difference: Difference) -> Source:
-        record, path = self.record, difference.path
+        record = self.record
+        path = difference.path
         if self.unchanged.get(path, difference.kind) is Kind.UNDECLARED and difference.expected is ABSENT:
             return Source.NONE
         is_captured = path[0] in (record.observed or ()) and not is_within(path, record.template_paths)
-        return Source.CAPTURE if is_captured else Source.TEMPLATE
+        if is_captured:
+            return Source.CAPTURE
+        return Source.TEMPLATE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,7 +119,9 @@ class ExpectedStateBuilder:
             record = replace(record, properties=restore_text(record.properties, self.live))
         properties = add_live_stack_tags(record, self.live)
         is_complete = properties == declared.record.properties
-        return declared if is_complete else self._expect(replace(record, properties=properties))
+        if is_complete:
+            return declared
+        return self._expect(replace(record, properties=properties))
 
     def _find_unchanged(
         self, expected: ExpectedState, drift: Sequence[Difference], attachments: Sequence[Path]
@@ -144,7 +149,8 @@ def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
     observed = record.baseline
     template = align_template(record, record.properties, observed)
     for path in paths:
-        prop, value = get_property(record.resource_type, path), get_value(template, path)
+        prop = get_property(record.resource_type, path)
+        value = get_value(template, path)
         if prop.declared_kind is ComparisonKind.ATTRIBUTES and (declared := index_elements(prop, value)):
             # Only the capture has the attributes that the template omits.
             value = list(((index_elements(prop, get_value(observed, path)) or {}) | declared).values())

@@ -28,7 +28,8 @@ def check_foreign_policies(
     Returns:
         The differences in order, and a gap for each document that could not be read.
     """
-    checked, gaps = [], []
+    checked = []
+    gaps = []
     for item in differences:
         try:
             checked.append(_check_document(item, access, context) if _is_foreign_policy(item) else item)

@@ -70,7 +70,9 @@ class ValueEncoder:
             return {name: item for name, item in fields.items() if item is not ABSENT}
         if isinstance(stored, list) and isinstance(value, list) and len(stored) == len(value):
             return list(map(self.restore, stored, value))
-        return value if stored == MASK or self.may_match(stored, value) else stored
+        if stored == MASK or self.may_match(stored, value):
+            return value
+        return stored
 
     def digest(self, path: Path, value: Any) -> str:
         """Return a digest of a value without its secrets."""

@@ -31,8 +31,10 @@ class DifferenceRater:
     @fall_back_to(_get_unrated)
     def rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
         """Return the severity of a difference in a scanned resource."""
-        record, baseline = result.record, result.resolved_baseline
-        declared, live = baseline.values if baseline else record.properties, result.live or {}
+        record = result.record
+        baseline = result.resolved_baseline
+        declared = baseline.values if baseline else record.properties
+        live = result.live or {}
         # A rule is rated as a whole: a secret address range decides what its changed port means.
         declared = {key: live.get(key, item) if item is UNKNOWN else item for key, item in declared.items()}
         rated = difference.unhashed or difference
@@ -49,7 +51,8 @@ class DifferenceRater:
         # Imported lazily because there are many rules and most scans find no drift.
         from driftwarden.compare.severity.classify import StackClassifier
 
-        scanner, account = self._scanner, self._scanner.context.account_id
+        scanner = self._scanner
+        account = self._scanner.context.account_id
         trusted = {account, *scanner.trusted_accounts} if account else ()
         list_members = cache(partial(scanner.list_members, account or ""))
         return StackClassifier(scanner.state.records, trusted, list_members)

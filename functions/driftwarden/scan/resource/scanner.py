@@ -130,7 +130,8 @@ class ResourceScanResult:
     def redact(self, difference: Difference) -> Finding:
         """Return the finding for a difference of this resource."""
         if not difference.revertible:
-            expected, live = to_display_value(difference.expected), to_display_value(difference.live)
+            expected = to_display_value(difference.expected)
+            live = to_display_value(difference.live)
             difference = replace(
                 difference, expected=expected, live=live, revertible=self.may_restore(difference)
             )
@@ -139,7 +140,8 @@ class ResourceScanResult:
 
     def may_restore(self, difference: Difference) -> bool:
         """Return whether a revert may undo a deletion, or a change that only the snapshot shows."""
-        resource_type, path = self.record.resource_type, difference.path
+        resource_type = self.record.resource_type
+        path = difference.path
         if not path:
             return find_recreation(resource_type) is not None
         prop = get_property(resource_type, path)
@@ -196,7 +198,8 @@ class ResourceScanner:
     ) -> ResourceScanResult:
         """Scan a resource like `scan_resource`, but keep only what a report needs, to save memory."""
         result = self.scan_resource(record, prefetched)
-        result = result if result.differences else replace(result, resolved_baseline=None, live=None)
+        if not result.differences:
+            result = replace(result, resolved_baseline=None, live=None)
         return replace(result, read_context=None, children=None)
 
     def scan_resource(
@@ -244,7 +247,8 @@ class ResourceScanner:
         used_prefetch = read_context.prefetch_cache.used
         if used_prefetch and not result.is_unchanged:
             read_context.prefetch_cache.invalidate()
-            result, used_prefetch = self._read_and_compare(record, resolved, read_context), False
+            result = self._read_and_compare(record, resolved, read_context)
+            used_prefetch = False
         read_context.prefetch_cache = None
         return replace(result, used_prefetch=used_prefetch)
 
@@ -307,7 +311,8 @@ class ResourceScanner:
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
         resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
-        resolved = resolve(record) if resolved.is_provisional else resolved
+        if resolved.is_provisional:
+            resolved = resolve(record)
         secret_values = register_live_secrets(live, record, resolved)
         try:
             read_context.record = confirm_outputs(record, live, self.context, resolve)
@@ -320,11 +325,13 @@ class ResourceScanner:
         builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
         expected = builder.build(record, resolved)
         decisions: list[Decision] | None = [] if self.records_decisions else None
-        resolved, differences = expected.baseline, expected.compare(live, self.context, decisions)
+        resolved = expected.baseline
+        differences = expected.compare(live, self.context, decisions)
         modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
         filled = fill_unmodeled_fields(read_context, resolved.values, live, modified)
         if filled is not live:
-            live, differences = filled, expected.compare(filled, self.context, decisions)
+            live = filled
+            differences = expected.compare(filled, self.context, decisions)
         differences = rate_rotated_copies(
             differences, expected, live, state=self.state, resolver=self.resolver, context=self.context
         )

@@ -51,12 +51,15 @@ def read_other_sources(
 def list_relatives(state: StackState) -> Mapping[StackRef, Callable[[], StackState]]:
     """Return a loader for each other stack with the same root stack. Raises StateError."""
     has_nested = any(record.resource_type == NESTED_STACK_TYPE for record in state.records.values())
-    return state.list_relatives() if has_nested or len(state.ref.lineage) > 1 else {}
+    if has_nested or len(state.ref.lineage) > 1:
+        return state.list_relatives()
+    return {}
 
 
 def read_relatives(scanner: ResourceScanner) -> None:
     """Register the live secrets of the stacks with the same root stack, once per redactor."""
-    ref, sources = scanner.state.ref, scanner.resolver.redactor.sources
+    ref = scanner.state.ref
+    sources = scanner.resolver.redactor.sources
     if ("live", ref.root) in sources:
         return
     sources.add(("live", ref.root))

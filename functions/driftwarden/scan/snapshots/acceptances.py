@@ -43,7 +43,8 @@ class AcceptanceMatcher:
     def __init__(
         self, acceptances: Sequence[Acceptance], result: ResourceScanResult, context: ComparisonContext
     ) -> None:
-        self._result, self._context = result, context
+        self._result = result
+        self._context = context
         self._acceptances = acceptances
         self._type = result.record.resource_type
         self._index = PathIndex(("", item.path, item) for item in acceptances)
@@ -80,10 +81,14 @@ class AcceptanceMatcher:
         last = max(nearby, key=lambda item: item.accepted_at)
         # Release 0.4.0 stored a secret as the snapshot's hash, or else as a mask that stands for any value.
         if is_keyed(last.value):
-            return last if not difference.revertible and difference.live == last.value else None
+            if not difference.revertible and difference.live == last.value:
+                return last
+            return None
         if finding.is_masked and any(item.hash for item in nearby):
             return None
-        return last if self._is_equivalent(self._get_accepted_value(nearby, finding), finding) else None
+        if self._is_equivalent(self._get_accepted_value(nearby, finding), finding):
+            return last
+        return None
 
     def _suppress_copy(self, difference: Difference, finding: Finding) -> Suppression | None:
         """Match one copy of a policy. An acceptance of release 0.5.0 has no target, and covers any copy."""
@@ -107,7 +112,8 @@ class AcceptanceMatcher:
         return get_element(self._type, values, finding.path)
 
     def _is_equivalent(self, accepted: Any, finding: Finding) -> bool:
-        accepted, live = unwrap_pair(accepted), unwrap_pair(_normalize(finding.live))
+        accepted = unwrap_pair(accepted)
+        live = unwrap_pair(_normalize(finding.live))
         if accepted == live:
             return True
         if finding.kind is Kind.ADDITION:
@@ -176,7 +182,8 @@ def find_accepted_captures(state: StackState) -> dict[str, list[Path]]:
 
 def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     """Yield the ids of the acceptances whose path was redeclared, or has its expected value again."""
-    record, resource = result.record, result.resource
+    record = result.record
+    resource = result.resource
     yield from (item.id for item in state.acceptances.get(record.logical_id, ()) if item.is_redeclared)
     acceptances = list_acceptances(state, result)
     if not acceptances:
@@ -205,4 +212,6 @@ def _contains_child(acceptance: Acceptance, finding: Finding) -> bool:
 
 def _normalize(value: Any) -> Any:
     """Return a redacted value as it is stored."""
-    return value if value is ABSENT else strip_fingerprints(to_json_value(value))
+    if value is ABSENT:
+        return value
+    return strip_fingerprints(to_json_value(value))

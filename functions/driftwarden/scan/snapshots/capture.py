@@ -45,7 +45,9 @@ from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
 def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
     """Return the live values that neither the template nor cdkd's capture records, including secrets."""
-    declared, captured, read = _get_declared(result, record), record.observed or {}, result.read_context
+    declared = _get_declared(result, record)
+    captured = record.observed or {}
+    read = result.read_context
     root = get_root_context(record.resource_type)
     values = {
         name: value
@@ -60,7 +62,8 @@ def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str,
 
 def _get_declared(result: ResourceScanResult, record: ResourceState) -> Properties:
     """Return the declared properties, with those defined indirectly, and under each name that AWS may use."""
-    spec, expanded = get_declaration(record.resource_type), result.record.properties
+    spec = get_declaration(record.resource_type)
+    expanded = result.record.properties
     defined = {name for item in (spec.expansions if spec else ()) for name in item.targets}
     declared = {**record.properties, **{name: expanded[name] for name in defined & expanded.keys()}}
     aliases = {alias: name for name in declared for alias in get_aliases(record.resource_type, name)}
@@ -100,7 +103,8 @@ def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) ->
     """Tags need no capture, because AWS sets none. A shared list is kept for its declared elements."""
     kept = {}
     for name, value in values.items():
-        prop, template = parent.get_child(name), get_value(declared, (name,))
+        prop = parent.get_child(name)
+        template = get_value(declared, (name,))
         if not prop.is_resource_tags and (_is_object_list(template) or not is_externally_managed(prop)):
             kept[name] = _drop_managed(prop, value, template) if isinstance(value, Mapping) else value
     return kept
@@ -140,8 +144,11 @@ class CaptureComparison:
         encoder: ValueEncoder,
         context: ComparisonContext,
     ) -> None:
-        self._capture, self._record, self._result = capture, record, result
-        self._encoder, self._context = encoder, context
+        self._capture = capture
+        self._record = record
+        self._result = result
+        self._encoder = encoder
+        self._context = context
         self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
@@ -197,19 +204,26 @@ class CaptureComparison:
             before, after = (declared if side is ABSENT else side for side in (stored, live))
             if isinstance(before, list) and isinstance(after, list):
                 merged = self._merge_elements(prop, before, after, declared)
-                return live if merged == after else merged
+                if merged == after:
+                    return live
+                return merged
         if prop.path and (prop.is_resource_tags or is_externally_managed(prop)):
             return live
         if isinstance(live, Mapping) and isinstance(declared if is_declared else stored, Mapping):
             return self._merge_fields(prop, stored, live, declared if is_declared else {})
-        return live if is_declared else self._encoder.restore(stored, live)
+        if is_declared:
+            return live
+        return self._encoder.restore(stored, live)
 
     def _merge_fields(
         self, prop: PropertyContext, stored: Any, live: Properties, declared: Properties
     ) -> dict[str, Any]:
-        stored, fields = stored if isinstance(stored, Mapping) else {}, {}
+        if not isinstance(stored, Mapping):
+            stored = {}
+        fields = {}
         for name in {**live, **stored}:
-            before, after = stored.get(name, ABSENT), live.get(name, ABSENT)
+            before = stored.get(name, ABSENT)
+            after = live.get(name, ABSENT)
             template = get_ignoring_case(declared, name)
             if before != after and not (
                 template is ABSENT and self._is_filled_in(prop, name, before, {**declared, **live})
@@ -221,7 +235,8 @@ class CaptureComparison:
 
     def _is_filled_in(self, parent: PropertyContext, name: str, stored: Any, fields: Properties) -> bool:
         """Return whether the service, rather than a person, set an undeclared field."""
-        prop, live = parent.get_child(name), fields.get(name, UNKNOWN)
+        prop = parent.get_child(name)
+        live = fields.get(name, UNKNOWN)
         if live is UNKNOWN:
             return False
         if stored is not ABSENT:

@@ -49,7 +49,8 @@ def digest_correct_values(
     # Values that change by themselves would make every scan write the snapshot.
     skipped |= {path[0] for path in (*root.rules.service_written, *root.rules.autoscaled_by) if not path[1:]}
     for name, value in _get_values(result).items():
-        prop, edited = root.get_child(name), [item.live for item in reported if item.path[0] == name]
+        prop = root.get_child(name)
+        edited = [item.live for item in reported if item.path[0] == name]
         elements = [item for item in list_or_empty(value) if has_elements(prop) and item not in edited]
         correct = [((name, ""), item) for item in elements] + ([] if edited else [((name,), value)])
         digests[digest_value(name)] = "" if name in skipped or prop.read_only else _join(encoder, correct)
@@ -77,7 +78,8 @@ def mark_correct_values(
     """Return the result with its `outdated_paths`, given the snapshot of the last stable scan."""
     if not (result.differences and stored and stored.deployment) or stored.correct_values is None:
         return result
-    record, deployment = state.records[result.record.logical_id], stored.deployment
+    record = state.records[result.record.logical_id]
+    deployment = stored.deployment
     if deployment.identity != identify_resource(record, state.origin):
         return result
     paths = tuple(
@@ -104,7 +106,8 @@ def omit_correct_values(report: StackReport, redactor: Redactor) -> StackReport:
     def add_gaps(resource: RedactedResource) -> RedactedResource:
         gaps = (*resource.gaps, *(Gap(path=path, reason=_REASON) for path in resource.outdated_paths))
         outcome = Outcome.NOT_COMPARED if resource.cause else Outcome.CLEAN
-        outcome = Outcome.DRIFTED if resource.logical_id in drifted else outcome
+        if resource.logical_id in drifted:
+            outcome = Outcome.DRIFTED
         return redactor.redact_resource(replace(resource, gaps=gaps, outcome=outcome))
 
     resources = tuple(add_gaps(item) if item.outdated_paths else item for item in report.resources)
@@ -113,7 +116,8 @@ def omit_correct_values(report: StackReport, redactor: Redactor) -> StackReport:
 
 def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
     name = str(item.path[0])
-    digests, attached = correct.get(digest_value(name)), correct.get(digest_value([name]), "")
+    digests = correct.get(digest_value(name))
+    attached = correct.get(digest_value([name]), "")
     if item.kind is Kind.ADDITION:
         addition = result.children.additions.get(item.path) if result.children else None
         return addition is not None and _digest(addition.listed) in attached
@@ -153,4 +157,6 @@ def sort_lists(value: Any) -> Any:
     """Sort the maps and lists of a JSON value. AWS returns some, such as principals, in any order."""
     if isinstance(value, Mapping):
         return {name: sort_lists(item) for name, item in sorted(value.items())}
-    return sorted(map(sort_lists, value), key=repr) if isinstance(value, list) else value
+    if not isinstance(value, list):
+        return value
+    return sorted(map(sort_lists, value), key=repr)

@@ -138,7 +138,9 @@ class DeploymentChange:
         new: DeploymentSnapshot,
         encoder: ValueEncoder,
     ) -> None:
-        self._open_findings, self._old, self._new = open_findings, old, new
+        self._open_findings = open_findings
+        self._old = old
+        self._new = new
         self._open_paths = [finding.path for finding in open_findings]
         self._encoder = encoder
         self._record = record = encoder.record
@@ -162,7 +164,8 @@ class DeploymentChange:
             result: The scan of the new deployment.
             context: The resource's stack.
         """
-        record, name = self._record, self._record.resource_type
+        record = self._record
+        name = self._record.resource_type
         attachments = get_type_rules(name).detachable
         omitted = {path[:-1] for path in self._open_paths if not self._is_declared(path)}
         partial = {p for p in omitted if get_property(name, p).declared_kind is ComparisonKind.ATTRIBUTES}
@@ -193,7 +196,8 @@ class DeploymentChange:
         self, observed: Any, result: ResourceScanResult, skipped: Sequence[Path]
     ) -> tuple[Any, list[Path]]:
         """Return `observed` without the findings that the deploy captured but did not declare, and where."""
-        name, paths = self._record.resource_type, []
+        name = self._record.resource_type
+        paths = []
         record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
         encoder = replace(self._encoder, record=record)
         for finding in self._open_findings:
@@ -245,7 +249,8 @@ class DeploymentChange:
             return captured
         if digest_value(path) not in self._new.parts:
             return earlier
-        before, after = index_entries(earlier), index_entries(captured)
+        before = index_entries(earlier)
+        after = index_entries(captured)
         if not (isinstance(captured, list) and after):
             return captured
         return [
@@ -254,7 +259,8 @@ class DeploymentChange:
         ]
 
     def _list_differing(self) -> list[Path]:
-        old, new = self._old.observed, self._new.observed
+        old = self._old.observed
+        new = self._new.observed
         paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
         if self._old.captured_by == self._new.captured_by:
             return paths
@@ -286,7 +292,8 @@ class DeploymentChange:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
         for path in paths:
             value = self._get_earlier_value(path)
-            value = self._keep_unchanged_parts(path, value) if self._is_reset(path) else value
+            if self._is_reset(path):
+                value = self._keep_unchanged_parts(path, value)
             if value != get_value(self._new.observed, path) and not overlaps(path, skipped):
                 yield path, value
 

@@ -129,7 +129,8 @@ class SnapshotDiffer:
         """
         if result.resolved_baseline is None:
             return self._diff_unread(result, stored)
-        state, context = self.scanner.state, self.scanner.context
+        state = self.scanner.state
+        context = self.scanner.context
         record = state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
@@ -177,7 +178,8 @@ class SnapshotDiffer:
             observed = replace_captured(observed, item.path, item.live, encoder)
         unresolved = tracker.entries
         if contains_unknown(result.live):  # An entry can be for a value that was not read.
-            unresolved, policies = snapshot.unresolved | unresolved, snapshot.foreign_policies | policies
+            unresolved = snapshot.unresolved | unresolved
+            policies = snapshot.foreign_policies | policies
         return result, snapshot.model_copy(
             update={
                 "deployment": deployment.model_copy(update={"observed": observed}),
@@ -224,8 +226,11 @@ class SnapshotDiffer:
         # Imported lazily: most deployments change no undeclared value.
         from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
-        history, events = self.history, self.events
-        return SideEffectChecker(self.scanner, history, events, self.now) if history and events else None
+        history = self.history
+        events = self.events
+        if history and events:
+            return SideEffectChecker(self.scanner, history, events, self.now)
+        return None
 
     def _list_open_paths(self, result: ResourceScanResult) -> list[Path]:
         return [finding.path for finding in self.findings.list_open(result.record.logical_id)]
@@ -234,7 +239,8 @@ class SnapshotDiffer:
         self, result: ResourceScanResult, stored: ResourceSnapshot | None
     ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
         """Trust "not found" for an id of uncertain form, if an earlier scan read the resource by that id."""
-        record, outcome = result.record, result.resource.outcome
+        record = result.record
+        outcome = result.resource.outcome
         if record.is_located_by_output:
             return result, stored  # The earlier scan may have used another output.
         known = stored.deployment.identity if stored and stored.deployment else ""
@@ -249,7 +255,8 @@ class SnapshotDiffer:
     def _follow_deployment(
         self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        old, origin = stored.deployment if stored else None, self.scanner.state.origin
+        old = stored.deployment if stored else None
+        origin = self.scanner.state.origin
         if stored and old and old.read_formats != get_read_formats(encoder.record):
             unconfirmed = stored.side_effects.changes if stored.side_effects else ()
             changed = [*self._list_open_paths(result), *(change.path for change in unconfirmed)]
@@ -281,7 +288,9 @@ class SnapshotDiffer:
             is_absorbed = overlaps(item.path, deployment.absorbed_paths) and not item.suppression
             if is_absorbed and is_hashed(item.expected):
                 item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
-            return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at) if is_absorbed else item
+            if not is_absorbed:
+                return item
+            return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at)
 
         differences = list(map(annotate, result.differences))
         changes: tuple[Difference, ...] = ()
@@ -358,7 +367,8 @@ def _upgrade(
 
     `read` is the encoded scanner's part of a new capture.
     """
-    stored, formats = deployment.observed or {}, get_read_formats(record)
+    stored = deployment.observed or {}
+    formats = get_read_formats(record)
     retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
     if "*" in retaken:
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
@@ -375,9 +385,11 @@ def _restore_absorbed(
 ) -> ResourceState:
     """Return the resource's state as it would be if cdkd had captured no edit at these paths."""
     record = encoder.record
-    observed, template_paths = record.observed, []
+    observed = record.observed
+    template_paths = []
     for path in paths if observed is not None else ():
-        stored, declared = get_value(deployment.observed, path), get_value(record.properties, path)
+        stored = get_value(deployment.observed, path)
+        declared = get_value(record.properties, path)
         # A snapshot is untrusted, so its references must not reach the resolver.
         value = map_leaves(stored, lambda leaf: MASK if any(iter_tokens(leaf)) else leaf)
         value = encoder.restore(value, get_value(result.live, path))

@@ -177,7 +177,8 @@ class StackSnapshot(VersionedModel):
     @classmethod
     def parse(cls, body: bytes) -> Self:
         """Parse a stored snapshot. Values can be any JSON, so only the checksum detects damage to them."""
-        snapshot, content = super().parse(body), json.loads(body)
+        snapshot = super().parse(body)
+        content = json.loads(body)
         checksum = content.pop("checksum", None)
         # An added field is no damage, even if its writer did not update the checksum.
         if checksum != _compute_checksum(content) and checksum != _compute_checksum(

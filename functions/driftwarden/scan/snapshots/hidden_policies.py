@@ -40,7 +40,8 @@ def check_hidden_policies(
 ) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
     """Return the result with the unchanged policies suppressed, and the entries to store."""
     # A hash outlives its policy, so that deleting the policy does not make its next document the first.
-    differences, entries = list(result.differences), {key: old for key, old in stored.items() if old.expected}
+    differences = list(result.differences)
+    entries = {key: old for key, old in stored.items() if old.expected}
     for index, item in enumerate(differences):
         if item.is_expected or not (statements := _list_statements(item.live)):
             continue

@@ -58,7 +58,8 @@ class SnapshotReader:
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         key = build_snapshot_key(stack)
         stored = self.bucket.get(key)
-        name, uri = format_stack_name(scanner.state.ref), format_s3_uri(self.bucket.name, key)
+        name = format_stack_name(scanner.state.ref)
+        uri = format_s3_uri(self.bucket.name, key)
         hashes = SecretHashes(scanner, self.bucket, self.key_clients)
         try:
             snapshot: StackSnapshot | None = StackSnapshot.parse(stored[0] if stored else b"")
@@ -71,7 +72,8 @@ class SnapshotReader:
             snapshot = parse_snapshot(self.bucket.get_body(build_snapshot_backup_key(stack)))
         get_key = cache(lambda: self._load_key(snapshot.encrypted_key if snapshot else "", stack))
         hashes.load(snapshot, get_key)
-        hasher, history = create_hasher(get_key), load_history(self.bucket, stack).record
+        hasher = create_hasher(get_key)
+        history = load_history(self.bucket, stack).record
         checker = OpenFindingChecker(
             scanner, history.list_live_findings(), hasher, snapshot.id if snapshot else ""
         )
@@ -95,7 +97,9 @@ class SnapshotReader:
 
     def _load_key(self, encrypted_key: str, stack: StackId) -> bytes | None:
         try:
-            return decrypt_key(self.key_clients, stack, encrypted_key) if encrypted_key else None
+            if not encrypted_key:
+                return None
+            return decrypt_key(self.key_clients, stack, encrypted_key)
         except AWS_ERRORS as error:
             self.warn(
                 f"secret values were not compared with the snapshot of stack {stack.name} "

@@ -17,7 +17,8 @@ from driftwarden.secrets import mask_value
 
 def record_open_finding(path: Path, difference: Difference, encoder: ValueEncoder) -> OpenFinding:
     """Summarize a difference without its secrets. `path` is its redacted path."""
-    expected, live = difference.expected, difference.live
+    expected = difference.expected
+    live = difference.live
     values = (
         [item for item in live if item not in list_or_empty(expected)] if isinstance(live, list) else [live]
     )
@@ -46,15 +47,21 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
         return default
     if captured in ("", False):
         return captured  # Removing the declaration is how a template says "off".
-    return ABSENT if finding.expected is None else finding.expected
+    if finding.expected is None:
+        return ABSENT
+    return finding.expected
 
 
 def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, encoder: ValueEncoder) -> Any:
     """Return the value to expect for a declared list or element, if `captured` has the reported edit."""
     if not isinstance(captured, list):
-        return earlier if encoder.digest(finding.path, captured) in finding.digests else captured
+        if encoder.digest(finding.path, captured) in finding.digests:
+            return earlier
+        return captured
     kept = exclude_open_finding(finding, captured, encoder)
-    return captured if kept == captured else kept + [e for e in list_or_empty(earlier) if e not in kept]
+    if kept == captured:
+        return captured
+    return kept + [e for e in list_or_empty(earlier) if e not in kept]
 
 
 def _get_default(record: ResourceState, path: Path) -> Any:

@@ -54,7 +54,10 @@ class SideEffectChecker:
     def __init__(
         self, scanner: ResourceScanner, history: FindingHistory, events: EventHistory, now: str
     ) -> None:
-        self._state, self._history, self._events, self._now = scanner.state, history, events, now
+        self._state = scanner.state
+        self._history = history
+        self._events = events
+        self._now = now
         self._account = scanner.access.clients.account_id
         self._classifier = StackClassifier(self._state.records, {self._account})
 
@@ -82,7 +85,8 @@ class SideEffectChecker:
                 return None
             start = shift_timestamp(effects.since, -_APPLY_TIME)
             # The scan that stored them has read the window, except for the events that arrived later.
-            start = start if extended else max(start, shift_timestamp(effects.seen_at, -EVENT_HISTORY_LAG))
+            if not extended:
+                start = max(start, shift_timestamp(effects.seen_at, -EVENT_HISTORY_LAG))
             if self._has_other_writer(resource, changes, effects, (start, shift_timestamp(effects.seen_at))):
                 return None
         except (EventHistoryError, PublishError) as error:
@@ -93,17 +97,16 @@ class SideEffectChecker:
 
     def _add_deployment(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
         """Extend the window to this scan. Return None if it does not start before the last deployment."""
-        state, start = self._state, self._state.deployment_started_at
+        state = self._state
+        start = self._state.deployment_started_at
         since = stored.since if stored else self._history.get_read_time(resource.logical_id)
         operation = StackOperation(
             start=start, end=state.origin.last_modified or start, role=state.deployment_role
         )
         operations = (*(stored.operations if stored else ()), operation)
-        return (
-            SideEffects(since=since, seen_at=self._now, operations=operations)
-            if "" < since <= start
-            else None
-        )
+        if "" < since <= start:
+            return SideEffects(since=since, seen_at=self._now, operations=operations)
+        return None
 
     @cached_property
     def _index(self) -> ResourceIndex:
@@ -126,7 +129,8 @@ class SideEffectChecker:
     ) -> bool:
         records = self._list_writes(resource.resource_type, window)
         own = [entry for entry in self._index.resources if entry.logical_id == resource.logical_id]
-        callers, properties = self._list_callers(effects), {str(c.path[0]).lower() for c in changes}
+        callers = self._list_callers(effects)
+        properties = {str(c.path[0]).lower() for c in changes}
         # A request can name only a part, as when an instance gets a group through its network interface.
         new_ids = {text for c in changes for text in iter_strings(c.live) if classify_id(text) == "hex"}
         for record in (record for record in records if is_service_write(record, resource.resource_type)):

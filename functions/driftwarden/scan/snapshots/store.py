@@ -92,7 +92,8 @@ class SnapshotStore:
             The results in order, with the changes since the snapshot and the findings that stay open. If S3
             or KMS fails, `problem` has the reason why the snapshot was not compared.
         """
-        state, history = scanner.state, self._load_history(scanner)
+        state = scanner.state
+        history = self._load_history(scanner)
         self.history = history or self.history
         known = restore_findings(self.history, self.unsaved).list_live_findings()
         hashes = SecretHashes(scanner, self.bucket, self._clients)
@@ -120,7 +121,8 @@ class SnapshotStore:
             self.problem = f"undeclared values were not compared with the snapshot: {error}"
             checker = OpenFindingChecker(scanner, known, hash_if_possible, None)
             results = [self._drop_ended(state, result, known) for result in results]
-            results, self.ends = checker.check_all(results), checker.ends
+            results = checker.check_all(results)
+            self.ends = checker.ends
             hashes.mask_unchecked(results)
             return results
         self.ends = checker.ends
@@ -146,7 +148,8 @@ class SnapshotStore:
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
     ) -> ResourceScanResult:
         """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
-        name, resources = result.record.logical_id, self._before.resources if self._before else {}
+        name = result.record.logical_id
+        resources = self._before.resources if self._before else {}
         ended = old.deployment.ended_acceptances if (old := resources.get(name)) and old.deployment else ()
         opened = {f.path: f.timeline.first_seen for f in known if f.is_open and f.logical_id == name}
         acceptances = list_acceptances(state, result)
@@ -173,7 +176,9 @@ class SnapshotStore:
             return str(error)
         if self._before is None:
             return f"{message} A new snapshot records the undeclared values as they are now."
-        return message if self._primary else f"{message} Its backup is used."
+        if self._primary:
+            return message
+        return f"{message} Its backup is used."
 
     def save(self, *, is_partial: bool = False) -> None:
         """Save the snapshot if it changed. If another scan has replaced it, that version is kept.
@@ -208,11 +213,14 @@ class SnapshotStore:
         backup_body = self.bucket.get_body(backup_key)
         is_copy = self._primary and backup_body == body
         backup = self._primary if is_copy else self._parse(backup_key, backup_body)
-        self._before, self._has_backup = self._primary or backup, backup is not None
+        self._before = self._primary or backup
+        self._has_backup = backup is not None
 
     def _parse(self, key: str, body: bytes | None) -> StackSnapshot | None:
         try:
-            return None if body is None else StackSnapshot.parse(body)
+            if body is None:
+                return None
+            return StackSnapshot.parse(body)
         except InvalidObjectError as error:
             self._invalid[key] = error
             error.raise_if_newer(self.bucket.name, key)

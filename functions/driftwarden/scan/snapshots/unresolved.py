@@ -103,11 +103,13 @@ class UnresolvedValueTracker:
     def _compare_values(self, result: ResourceScanResult) -> list[Difference]:
         unknown = self._index_unresolved(result, self._encoder.baseline.values)
         tracked = self._index_tracked(result, unknown)
-        reported, found = [item.path for item in result.differences], []
+        reported = [item.path for item in result.differences]
+        found = []
         keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
         unclaimed = self._stored.keys() - keys.values()
         for path, value in tracked.items():
-            key, live = keys[path], value.change.live
+            key = keys[path]
+            live = value.change.live
             if old := self._stored.get(key):
                 self.entries[key] = old
             if overlaps(path, reported):
@@ -150,7 +152,8 @@ class UnresolvedValueTracker:
             offline = resolve_baseline(self._offline_record, self._scanner.state, OfflineResolver())
             tracked = self._index_unresolved(result, offline.values)
             tracked |= {path: item for path, item in unknown.items() if not overlaps(path, tracked)}
-        spec, declared = get_declaration(self._record.resource_type), self._record.properties
+        spec = get_declaration(self._record.resource_type)
+        declared = self._record.properties
         for expansion in spec.expansions if spec else ():
             if not declared.keys().isdisjoint(expansion.s3_sources):
                 defined = {name: UNKNOWN for name in expansion.targets if name not in declared}
@@ -161,7 +164,8 @@ class UnresolvedValueTracker:
         """Return the live value at each path where `values` is unknown."""
         if not contains_unknown(values):
             return {}
-        differ, found = ResourceDiffer.from_record(result.record, values, self._scanner.context), {}
+        differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
+        found = {}
         for path, expected, live in _iter_unresolved(differ, differ.root, values, result.live):
             matched, declared = ({*_iter_matched(expected, side)} for side in (live, expected))
             change = Difference(path=path, expected=expected, live=live)
@@ -196,8 +200,10 @@ class UnresolvedValueTracker:
         return sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
 
     def _track(self, key: str, old: UnresolvedSnapshot | None, value: _HiddenValue) -> Difference | None:
-        path, live = value.change.path, value.change.live
-        encoder, declaration = self._encoder, digest_declaration(self._offline_record, path)
+        path = value.change.path
+        live = value.change.live
+        encoder = self._encoder
+        declaration = digest_declaration(self._offline_record, path)
         if old and not is_keyed(old.expected) and old.declaration == declaration:
             # A reference that cannot be resolved counts as a secret, but this one was known to be none.
             encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))

@@ -57,7 +57,8 @@ class Attributor:
         logged, only a trigger names the first author of a finding.
         """
         findings = {(f.logical_id, str(format_path(f.path))): f for f in self.findings}
-        authors, errors = {}, set()
+        authors = {}
+        errors = set()
         for item in tracked:
             if finding := findings.get((item.logical_id, item.path)):
                 author, error = self.find_author(
@@ -113,8 +114,10 @@ class Attributor:
         self, records: Sequence[Record], finding: Finding, since: str, redact: Callable[[str], str]
     ) -> tuple[list[ChangeActor], set[tuple[str, str]]]:
         """Return the possible authors, and the URL and time of every write to the resource."""
-        resource, is_cdkd = self.state.records[finding.logical_id], self.state.ref.source is SourceKind.CDKD
-        writers, logged = [], set()
+        resource = self.state.records[finding.logical_id]
+        is_cdkd = self.state.ref.source is SourceKind.CDKD
+        writers = []
+        logged = set()
         for record in (record for record in records if names_resource(record, resource)):
             writer = parse_write_event(record).to_actor(rate_write(record, finding), redact)
             logged.add((writer.url, writer.time))

@@ -151,7 +151,8 @@ def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
 def _describe_principal(identity: Any) -> str:
     if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
         return source_identity
-    kind, arn = get_field(identity, "type"), get_field(identity, "arn")
+    kind = get_field(identity, "type")
+    arn = get_field(identity, "arn")
     user = get_field(identity, "onBehalfOf", "userId")
     # Sessions of permission sets also have this opaque id, but Identity Center names them after the user.
     if user and ":assumed-role/AWSReservedSSO_" not in arn:
@@ -164,7 +165,9 @@ def _describe_principal(identity: Any) -> str:
         return f"{word} {get_field(identity, field_name)}".rstrip()
     provider = get_field(identity, "sessionContext", "webIdFederationData", "federatedProvider")
     name = get_field(identity, "userName") or arn.rsplit("/", 1)[-1] or kind or "unknown principal"
-    return f"{name} ({provider})" if provider else name
+    if not provider:
+        return name
+    return f"{name} ({provider})"
 
 
 def _find_tool_role(record: Mapping[str, Any]) -> str:

@@ -76,7 +76,8 @@ def is_configuration_change(record: Mapping[str, Any]) -> bool:
     """
     if str(record.get("readOnly")).lower() == "true" or record.get("errorCode"):
         return False
-    service, operation = str(record.get("eventSource")).partition(".")[0], get_operation_name(record)
+    service = str(record.get("eventSource")).partition(".")[0]
+    operation = get_operation_name(record)
     managers = _MANAGED_OPERATIONS.get(operation)
     pattern = _RUNTIME_OPERATIONS_BY_SERVICE.get(service)
     return not (
@@ -105,7 +106,9 @@ def is_invoked_by(record: Mapping[str, Any], services: str) -> bool:
 def get_field(record: Any, *path: str) -> str:
     """Return a nested field of a record, or "" if it is missing, not a string or too long."""
     value = get_value(record, path)
-    return value if isinstance(value, str) and len(value) <= _MAX_FIELD_LENGTH else ""
+    if isinstance(value, str) and len(value) <= _MAX_FIELD_LENGTH:
+        return value
+    return ""
 
 
 def get_operation_name(record: Mapping[str, Any]) -> str:

@@ -47,12 +47,11 @@ def match_writes(
     """
     if not is_configuration_change(record) or _get_issuer_arn(record) in principals.revert_roles:
         return []
-    names, origin = (
-        hash_mentioned_identifiers(get_resource_references(record)),
-        (record.get("eventSource"), record.get("awsRegion")),
-    )
+    names = hash_mentioned_identifiers(get_resource_references(record))
+    origin = (record.get("eventSource"), record.get("awsRegion"))
     by_deployer = _matches_principal(record, principals.deployers)
-    at, event = _get_event_time(record), parse_write_event(record)
+    at = _get_event_time(record)
+    event = parse_write_event(record)
     # The scanner validates the writes, so that a faulty index fails only its own stack.
     write = partial(ResourceWrite.model_construct, at=at, deployer=by_deployer)
     return [
@@ -70,7 +69,9 @@ def _get_event_time(record: Mapping[str, Any]) -> datetime | None:
         at = datetime.fromisoformat(get_field(record, "eventTime"))
     except ValueError:
         return None
-    return at if at.tzinfo else None
+    if at.tzinfo:
+        return at
+    return None
 
 
 def _get_issuer_arn(record: Mapping[str, Any]) -> str:

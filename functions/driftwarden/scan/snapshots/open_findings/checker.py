@@ -76,7 +76,9 @@ class OpenFindingChecker:
         hasher: SecretHasher,
         snapshot_id: str | None,
     ) -> None:
-        self._scanner, self._hasher, self._has_snapshot = scanner, hasher, snapshot_id is not None
+        self._scanner = scanner
+        self._hasher = hasher
+        self._has_snapshot = snapshot_id is not None
         self._expectations = ExpectationBuilder(scanner, snapshot_id or "")
         self._rater = DifferenceRater(scanner)
         located = group_by(findings, self._expectations.find_resource)
@@ -180,7 +182,9 @@ class OpenFindingChecker:
             return end_unread(finding, result.resource.outcome)
         # 2. The comparison still reports a difference.
         if paths := [item.path for item in reported if not item.suppression]:
-            return _UNDONE if self._is_removed_element(result, finding, paths) else None
+            if self._is_removed_element(result, finding, paths):
+                return _UNDONE
+            return None
         # 3. The deleted resource exists again, or undeclared values are now ignored.
         now = self._expectations.build(result, parse_path(finding.path))
         before, suppressions = (
@@ -258,7 +262,9 @@ class OpenFindingChecker:
         is_failed = result.live is None or (
             live.is_changed and finding.evidence.from_snapshot and not self._has_snapshot
         )
-        return None if is_unread or is_failed else live
+        if is_unread or is_failed:
+            return None
+        return live
 
     def _retain(self, case: UnreportedFinding) -> Difference:
         """Return the difference of a finding that stays open. Only a changed value is rated again."""
@@ -310,7 +316,8 @@ class OpenFindingChecker:
         if path and (_may_be_absorbed(item.kind) or item.seen_as_drift):
             summary = record_open_finding(path, item, self._get_encoder(result))
             seen = replace(seen, parts=summary.digests, expected=summary.expected)
-        known, same_value = "", unclaimed.get(seen.hash) if seen.hash else None
+        known = ""
+        same_value = unclaimed.get(seen.hash) if seen.hash else None
         # Several differences can have the same masked path. The first is the one without a number.
         if previous := unclaimed.pop(format_path(path), None):
             known = previous.evidence.observation.hash if previous.evidence.observation else ""
@@ -337,7 +344,9 @@ class OpenFindingChecker:
     ) -> TrackedFinding | None:
         """Return the finding of the same edit. A list with a secret key is reported as a whole."""
         if item.parent and (whole := unclaimed.pop(format_path(item.parent.path), None)):
-            return whole if check_live_value(result, whole, self._hasher).is_changed is False else None
+            if check_live_value(result, whole, self._hasher).is_changed is False:
+                return whole
+            return None
         if not (isinstance(item.live, list) and (baseline := result.resolved_baseline)):
             return None
         inside = [f for f in unclaimed.values() if f.is_open and parse_path(f.path)[:-1] == item.path]
@@ -347,7 +356,9 @@ class OpenFindingChecker:
         others = [element for element in item.live if all(element != value for _, value in edits)]
         differ = ResourceDiffer.from_record(result.record, baseline.values, self._scanner.context)
         prop = get_property(result.record.resource_type, item.path)
-        return edits[0][0] if edits and differ.is_equivalent(prop, item.expected, others) else None
+        if edits and differ.is_equivalent(prop, item.expected, others):
+            return edits[0][0]
+        return None
 
     def _get_encoder(self, result: ResourceScanResult) -> ValueEncoder:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one

@@ -26,7 +26,8 @@ class ExpectationBuilder:
     """Builds the expectations of one stack. `snapshot_id` is empty if no snapshot was compared."""
 
     def __init__(self, scanner: ResourceScanner, snapshot_id: str) -> None:
-        self._scanner, self._snapshot_id = scanner, snapshot_id
+        self._scanner = scanner
+        self._snapshot_id = snapshot_id
         self._records = scanner.state.records
         self._attachments: dict[tuple[str, str], str] = {}
         self._deployments: dict[str, tuple[str, str]] = {}
@@ -63,7 +64,9 @@ class ExpectationBuilder:
         if own and digest in ("", self._digest(own.physical_id), digest_value(own.physical_id)):
             return own.logical_id
         matches = self._by_physical_id.get((finding.type, digest), [])
-        return matches[0].logical_id if len(matches) == 1 else None
+        if len(matches) != 1:
+            return None
+        return matches[0].logical_id
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
         """Return the `Observation.references` of a resource."""

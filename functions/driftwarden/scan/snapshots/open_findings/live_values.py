@@ -59,7 +59,9 @@ def bind_hash(hasher: SecretHasher, record: ResourceState, value_hash: str) -> s
     """
     key_id, _, digits = value_hash.partition(":")
     bound = len(digits) == _VALUE_DIGITS and hasher(dumps([record.resource_type, record.physical_id, digits]))
-    return f"{key_id}:{bound[-_HASH_DIGITS:]}" if bound else value_hash
+    if not bound:
+        return value_hash
+    return f"{key_id}:{bound[-_HASH_DIGITS:]}"
 
 
 def is_comparable(first: str, second: str) -> bool:
@@ -119,7 +121,9 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
     parent = find_parent_type(resource_type)
     collection = next((c for c in (parent.children if parent else ()) if c.name == path[0]), None)
     try:
-        return result.children.read_definition(collection, path) if collection and result.children else ABSENT
+        if not (collection and result.children):
+            return ABSENT
+        return result.children.read_definition(collection, path)
     except ReadError:
         return UNKNOWN
 
@@ -138,9 +142,9 @@ def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
         if entries is None:
             return root
         if step not in entries:
-            return (
-                UNKNOWN if any(MASK in key and contains_unknown(entries[key]) for key in entries) else ABSENT
-            )
+            if any(MASK in key and contains_unknown(entries[key]) for key in entries):
+                return UNKNOWN
+            return ABSENT
         root = entries[str(step)]
     return root
 
@@ -148,13 +152,16 @@ def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
 def _index_entries(resource_type: str, value: Any, path: Path) -> Mapping[str, Any] | None:
     if isinstance(value, list):
         return index_elements(get_property(resource_type, path), value)
-    return value if isinstance(value, Mapping) else None
+    if isinstance(value, Mapping):
+        return value
+    return None
 
 
 def _iter_masked_paths(result: ResourceScanResult, path: Path) -> Iterator[Path]:
     """Yield the live paths that a path with a masked key can stand for."""
     depth = next(index for index, step in enumerate(path) if MASK in str(step))
-    resource_type, parent = result.record.resource_type, path[:depth]
+    resource_type = result.record.resource_type
+    parent = path[:depth]
     value = get_enclosing_value(resource_type, result.live, parent) if parent else result.live
     if value is UNKNOWN:
         yield path

@@ -55,7 +55,8 @@ class UnreportedFinding:
 
         An unknown value matches anything and a new capture matches itself, so neither explains anything.
         """
-        path, check = self.live.path, self.result.code_check
+        path = self.live.path
+        check = self.result.code_check
         if self.before.has_hash and self.now.has_hash and self._is_unchanged("snapshot"):
             return True
         if path == (CODE_HASH,) and check and check.expected_hash:
@@ -99,7 +100,9 @@ class UnreportedFinding:
 
     def _has_implied_value(self) -> bool:
         """Return whether an undeclared value is a default, or belongs to AWS or to another resource."""
-        path, value, live = self.live.path, self.live.value, self.result.live
+        path = self.live.path
+        value = self.live.value
+        live = self.result.live
         props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
         if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
             return self.is_redeclared or not self._is_captured_by_cdkd
@@ -115,7 +118,8 @@ class UnreportedFinding:
 
     def _needs_hidden_sibling(self) -> bool:
         """Return whether the value is a difference without the stack's resources that have unknown values."""
-        scanner, record = self.scanner, self.result.record
+        scanner = self.scanner
+        record = self.result.record
         if self.live.value is ABSENT or not self.now.attachments:
             return False
 
@@ -135,7 +139,9 @@ class UnreportedFinding:
         values = resolve_baseline(
             replace(record, observed=None), self.scanner.state, self.scanner.resolver
         ).values
-        return values if record.observed is None else align_template(record, values, record.observed)
+        if record.observed is None:
+            return values
+        return align_template(record, values, record.observed)
 
 
 def scan_without(
@@ -147,7 +153,8 @@ def scan_without(
         for name, other in scanner.state.records.items()
         if not (may_attach(other, record) and is_excluded(other))
     }
-    state, context = replace(scanner.state, records=records), replace(scanner.context, siblings=records)
+    state = replace(scanner.state, records=records)
+    context = replace(scanner.context, siblings=records)
     return replace(scanner, state=state, context=context).scan_resource(records[record.logical_id])
 
 
