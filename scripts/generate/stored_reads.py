@@ -36,7 +36,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.context import ReadAccess, ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource.scanner import build_uncompared_result
+from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.capture import read_capture
 from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template
 from scripts.generate.service_models import build_random_response

@@ -24,7 +24,8 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import ScanSettings, rescan_resource, scan_stacks
 from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.digests import digest_value

@@ -32,7 +32,7 @@ from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import (
     OfflineResolver,
     ResolvedBaseline,

@@ -39,7 +39,8 @@ from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.read.code import download_package
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, resolve_baseline
 
 _CDK_DESCRIPTION: Final = re.compile(r"(from|to) \S+:.+")

@@ -23,7 +23,8 @@ from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, Redactor
 
 _FRAME: Final = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")

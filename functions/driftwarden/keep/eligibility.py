@@ -18,7 +18,7 @@ from driftwarden.keep.refusal import Refusal
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.entropy import is_opaque
 
 _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSettings)/|Environment/\d")

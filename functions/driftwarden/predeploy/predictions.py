@@ -12,7 +12,8 @@ from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
 from driftwarden.keep.advice import advise
 from driftwarden.predeploy.report import Prediction, Verdict
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, ResolvedBaseline, build_finding, mask_value, resolve_baseline
 from driftwarden.secrets.findings import MASKED_VALUE
 

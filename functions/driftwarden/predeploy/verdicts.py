@@ -19,7 +19,8 @@ from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import Action, ResourceChange
 from driftwarden.predeploy.report import Verdict
 from driftwarden.resources.registry import get_declaration
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.digests import digest_declaration
 
 _MAX_NAMES: Final = 3

@@ -31,7 +31,8 @@ from driftwarden.remediation.apply.revert import format_unreadable_state
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor, ResolvedBaseline, mask_value
 from driftwarden.secrets.aliases import get_aliases

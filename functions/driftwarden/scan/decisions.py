@@ -20,7 +20,7 @@ from driftwarden.core.redacted import PrintedPath
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.scan.evaluate.evaluation import describe_ownership
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 
 _UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
 _RULES_BY_SOURCE: Final = {Source.SNAPSHOT: "It changed since the scanner's snapshot"}

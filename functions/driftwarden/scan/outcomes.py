@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from driftwarden.core.model import Outcome, ResourceState, StackState
 from driftwarden.resources.skipped import is_skipped
-from driftwarden.scan.resource.scanner import ResourceScanResult, build_uncompared_result
+from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.snapshots.failed_stacks import has_uncertain_values
 
 log = logging.getLogger(__name__)

@@ -22,7 +22,8 @@ from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import (
     read_other_sources,
     read_recorded_sources,

@@ -37,7 +37,8 @@ from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import ResourceSnapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker

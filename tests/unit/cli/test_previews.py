@@ -14,7 +14,8 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import Redactor
 from tests.support.cli.stacks import SECRET, CliRunner, build_queue_state, create_queue, put_state
 from tests.support.clients import get_client

@@ -19,7 +19,7 @@ from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.model.jobs import build_jobs
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope, RevertStatus
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from driftwarden.secrets.redact import Redactor
 from tests.support.gate.builders import (

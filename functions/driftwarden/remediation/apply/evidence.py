@@ -17,7 +17,7 @@ from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.remediation.model.plan import PlanItem
 from driftwarden.reports.display import format_suppression
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints
 
 

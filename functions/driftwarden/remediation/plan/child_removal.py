@@ -22,7 +22,7 @@ from driftwarden.resources.spec.children import Child, Removal
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.additions import Addition
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 
 RemovalClientFactory: TypeAlias = Callable[[ResourceState, Sequence[str], Sequence[str]], Clients]
 """Returns clients for a parent that may call only the given IAM actions on the given ARNs."""

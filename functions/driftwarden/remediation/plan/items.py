@@ -41,7 +41,8 @@ from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, i
 from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.resources.registry import find_recreation, get_declaration
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import SnapshotComparer
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints

@@ -37,7 +37,8 @@ from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal, is_requested
 from driftwarden.reports.next_steps import format_deletion_advice
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import ScanSettings, StackScanDetails
 from driftwarden.secrets.physical_ids import mask_physical_id
 

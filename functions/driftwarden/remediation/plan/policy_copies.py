@@ -17,7 +17,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.unknown_values import contains_unknown, has_masked
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 
 _NEEDS_OTHER_DOCUMENT: Final = (
     "a revert writes one document, and another copy of this policy needs a different one; revert again "

@@ -7,7 +7,8 @@ from dataclasses import replace
 from driftwarden.core.model import Outcome
 from driftwarden.resources.registry import find_recreation
 from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import resolve_baseline
 
 

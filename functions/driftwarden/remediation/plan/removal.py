@@ -48,7 +48,8 @@ from driftwarden.remediation.write.scope import is_removal
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.physical_ids import mask_physical_id

@@ -34,7 +34,8 @@ from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties, add_expected_values, build_desired
 from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_properties
 from driftwarden.remediation.write.scope import list_written_paths
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.mask import get_nested_value
 

@@ -35,7 +35,8 @@ from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
 from driftwarden.scan.evaluate.custom_resources import CustomResources
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.secrets import MASK
 from driftwarden.secrets.references import REFERENCE_PATTERN

@@ -31,7 +31,8 @@ from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, rep
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import resolve_baseline
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 

@@ -16,7 +16,8 @@ from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.safeguards.snapshot_values import find_initial_value, find_snapshot_refusal
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.scan.resource.hashing import is_hashed
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 
 
 def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:

@@ -18,7 +18,7 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import ResolvedBaseline, redact_request_values
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 

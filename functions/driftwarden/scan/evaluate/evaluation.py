@@ -30,7 +30,8 @@ from driftwarden.scan.evaluate.identifiers import add_identifiers
 from driftwarden.scan.evaluate.rules import RuleMatcher
 from driftwarden.scan.evaluate.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult, describe_internal_error
+from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import AcceptanceMatcher, list_acceptances
 from driftwarden.secrets.findings import exposes_credential
 

@@ -33,7 +33,7 @@ from driftwarden.core.rules.value_patterns import iter_scalars
 from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.acceptances import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints

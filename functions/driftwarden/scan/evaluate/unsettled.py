@@ -10,7 +10,7 @@ from typing import Any, Final
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.resources.registry import get_declaration
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.aliases import get_aliases
 
 UNSETTLED_REASON: Final = "a failed deploy may have changed it"

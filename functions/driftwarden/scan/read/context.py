@@ -9,28 +9,18 @@ from functools import partial
 from typing import Any, Final
 
 from botocore import xform_name
-from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+from botocore.exceptions import BotoCoreError, ClientError
 from botocore.paginate import Paginator
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.denials import (
-    advise_on_denied_read,
-    find_denied_action,
-)
 from driftwarden.aws.error_codes import (
-    ACCESS_DENIED_CODES,
     THROTTLING_CODES,
     UNKNOWN_OPERATION_CODES,
-    describe_credential_error,
     get_error_code,
     get_error_message,
 )
-from driftwarden.aws.validation import MalformedResponseError
-from driftwarden.core.advice import CHECK_DECLARATION
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
-from driftwarden.resources.schema.store import get_schema
-from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import (
     InconsistentNotFoundError,
@@ -39,8 +29,9 @@ from driftwarden.resources.spec.responses import (
     get_path,
 )
 from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.scan.read.errors import wrap_botocore_error, wrap_client_error
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
-from driftwarden.scan.read.quotas import DeadlineExceededError, RateLimiter
+from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
@@ -289,9 +280,9 @@ class ReadContext:
                         raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
                     raise ResourceDeletedError from error
                 if code not in THROTTLING_CODES or not retries_left:
-                    raise _wrap_client_error(error, service, declared, code, self.record) from error
+                    raise wrap_client_error(error, service, declared, code, self.record) from error
             except BotoCoreError as error:
-                raise _wrap_botocore_error(error, f"{service}:{operation}", self.record) from error
+                raise wrap_botocore_error(error, f"{service}:{operation}", self.record) from error
         raise AssertionError("unreachable: the last attempt returns or raises")
 
     def _send(
@@ -351,42 +342,3 @@ def _propagate_absent(filled: Any) -> Any:
 def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
     message = f"{code}: {get_error_message(error)}"
     return any(code == pattern or (": " in pattern and message.startswith(pattern)) for pattern in codes)
-
-
-def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
-    if isinstance(error, ParamValidationError):
-        detail = (
-            "was not sent because the stack has an invalid physical id, type or name for "
-            f"{record.logical_id}; {CHECK_DECLARATION}"
-        )
-    elif isinstance(error, DeadlineExceededError):
-        detail = (
-            f"was not sent because {error}. Run fewer scans at once in this account, split the stack, "
-            "or use `driftwarden drift`, which has no time limit"
-        )
-    elif isinstance(error, MalformedResponseError):
-        detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"
-    elif problem := describe_credential_error(error):
-        detail = f"was not sent. {problem}"
-    else:
-        detail = (
-            f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
-            "check the network and the endpoint"
-        )
-    return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
-
-
-def _wrap_client_error(
-    error: ClientError, service: str, declared: Call, code: str, record: ResourceState
-) -> ReadError:
-    operation = f"{service}:{declared.operation}"
-    message = get_error_message(error)
-    summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
-    # Cloud Control reports some denials of its handlers under other error codes.
-    denied = find_denied_action(message)
-    if code not in ACCESS_DENIED_CODES and not denied:
-        return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
-    action = declared.action or get_iam_action(service, declared.operation)
-    schema = get_schema(record.resource_type) if service == "cloudcontrol" else None
-    advice = advise_on_denied_read((schema and schema.read_actions) or [action], message)
-    return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=denied or action)

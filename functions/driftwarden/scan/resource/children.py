@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from driftwarden.core.findings import Kind
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.scan.resource.additions import AdditionScan
-
-if TYPE_CHECKING:
-    from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 
 
 def scan_children(

@@ -27,7 +27,8 @@ from driftwarden.core.unknown_values import has_unknown
 from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, hash_asset, match_inline_code
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.definitions import is_missing_object
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.digests import digest_declaration
 
 CODE_HASH: Final = "CodeSha256"

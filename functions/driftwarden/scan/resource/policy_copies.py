@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Path
 from driftwarden.core.policy_copies import DOCUMENT, get_target, is_in_document
-
-if TYPE_CHECKING:
-    from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 
 
 def merge_copies(result: ResourceScanResult, copies: dict[str, ResourceScanResult]) -> ResourceScanResult:

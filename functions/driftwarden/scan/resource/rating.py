@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.model import UNKNOWN, Severity, SeverityLevel
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 
 if TYPE_CHECKING:
     from driftwarden.compare.severity.classify import StackClassifier

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import NOT_RETURNED_REASON, find_gaps, is_editable
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.coverage import find_gaps, is_editable
 from driftwarden.compare.explain import Decision
 from driftwarden.core.advice import DEPLOY_CHANGE
-from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
-from driftwarden.core.errors import ValueUnavailable, log_internal_error
-from driftwarden.core.findings import DriftPolicy, Finding, Gap, GapCause, Kind, ResourceResult, Source
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, ResourceResult, Source
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -30,9 +27,8 @@ from driftwarden.core.model import (
     UnsupportedResource,
 )
 from driftwarden.core.policy_copies import DOCUMENT
-from driftwarden.core.property_paths import is_within, iter_strings, replace_value
-from driftwarden.core.redacted import RedactedPath
-from driftwarden.resources.registry import find_parent_type, find_recreation
+from driftwarden.core.property_paths import is_within, replace_value
+from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
@@ -48,115 +44,22 @@ from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confir
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.scan.resource.foreign_policies import check_foreign_policies
-from driftwarden.scan.resource.hashing import is_hashed, to_display_value
 from driftwarden.scan.resource.policy_copies import merge_copies
+from driftwarden.scan.resource.result import (
+    ResourceScanResult,
+    build_uncompared_result,
+    describe_internal_error,
+)
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import (
     ReferenceResolver,
     ResolvedBaseline,
-    build_finding,
     register_live_secrets,
     resolve_baseline,
 )
-from driftwarden.secrets.findings import mask_path
 from driftwarden.secrets.moved import mask_moved_secrets
-
-log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ResourceScanResult:
-    """The differences of one resource, with the data behind them. Contains secrets: never store it.
-
-    `resolved_baseline`, `live` and `read_context` are None if nothing was compared. `evaluate/evaluation.py`
-    rates the differences and sets `findings` and the outcome DRIFTED.
-
-    Attributes:
-        record: The resource's state, with the expected values as its baseline (see `expected.py`).
-        findings: The redacted `differences`, in the same order.
-        copies: For a policy with several targets, the result of comparing each copy, by target.
-        duplicate_paths: The lists that differ only by children which are also reported as additions.
-        used_prefetch: Whether the result relies on prefetched or inferred responses.
-        code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
-        code_check: Set once the code was compared with the template (see `code.py`).
-        is_failure_checked: Whether `snapshots/failed_stacks.py` has removed what a failed operation explains.
-        decisions: Why the other values are not differences, if the scanner `records_decisions`.
-        removal_blocker: Why the resource's undeclared values must not be removed, or "".
-        secret_values: The live values at secret paths.
-        without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
-        snapshot_changes: All changes since the scanner's capture, even if the scan found them too.
-        ended_acceptances: Ids of the acceptances whose end the snapshot records.
-    """
-
-    record: ResourceState
-    resource: ResourceResult
-    differences: tuple[Difference, ...] = ()
-    findings: tuple[Finding, ...] = ()
-    resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
-    live: Properties | None = field(default=None, repr=False)
-    read_context: ReadContext | None = field(default=None, repr=False)
-    children: AdditionScan | None = field(default=None, repr=False)
-    copies: Mapping[str, ResourceScanResult] = field(default_factory=dict, repr=False)
-    duplicate_paths: frozenset[Path] = frozenset()
-    used_prefetch: bool = False
-    code_hash: str | None = None
-    code_check: CodeCheck | None = None
-    is_failure_checked: bool = False
-    decisions: tuple[Decision, ...] = field(default=(), repr=False)
-    removal_blocker: str = ""
-    secret_values: tuple[str, ...] = field(default=(), repr=False)
-    without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)
-    snapshot_changes: tuple[Difference, ...] = field(default=(), repr=False)
-    ended_acceptances: frozenset[str] = field(default=frozenset(), repr=False)
-
-    @property
-    def is_unchanged(self) -> bool:
-        """Whether AWS returned every expected value unchanged, and no undeclared ones."""
-        return (
-            self.resolved_baseline is not None
-            and self.resource.cause is self.resolved_baseline.cause
-            and all(difference.suppression for difference in self.differences)
-            and all(gap.reason != NOT_RETURNED_REASON for gap in self.resource.gaps)
-        )
-
-    def select_copy(self, target: str) -> ResourceScanResult:
-        """Return the result with the expected and live values of a target's copy, if there is such a copy."""
-        if copy := self.copies.get(target):
-            return replace(self, record=copy.record, resolved_baseline=copy.resolved_baseline, live=copy.live)
-        return self
-
-    def redact(self, difference: Difference) -> Finding:
-        """Return the finding for a difference of this resource."""
-        if not difference.revertible:
-            expected = to_display_value(difference.expected)
-            live = to_display_value(difference.live)
-            difference = replace(
-                difference, expected=expected, live=live, revertible=self.may_restore(difference)
-            )
-        own = self.select_copy(difference.target)
-        return build_finding(difference, own.resolved_baseline or ResolvedBaseline(values={}), own.record)
-
-    def may_restore(self, difference: Difference) -> bool:
-        """Return whether a revert may undo a deletion, or a change that only the snapshot shows."""
-        resource_type = self.record.resource_type
-        path = difference.path
-        if not path:
-            return find_recreation(resource_type) is not None
-        prop = get_property(resource_type, path)
-        is_setting = path[0] in prop.rules.schema.root.properties and not prop.read_only
-        if not is_setting or path not in (change.path for change in self.snapshot_changes):
-            return False
-        known = [prop.get_default(resource=self.live), difference.live, "", "true", "false"]
-        texts = {*iter_strings(difference.expected)} - {*iter_strings(known)}
-        return not is_hashed(difference.expected) and all(
-            text.isdigit() or prop.shape.has_enum_value(text, difference.expected) for text in texts
-        )
-
-    def mask_path(self, difference: Difference) -> RedactedPath:
-        """Return the path of a difference without secrets."""
-        return mask_path(difference, self.resolved_baseline or ResolvedBaseline(values={}), self.record)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -371,29 +274,8 @@ class ResourceScanner:
         )
 
 
-def describe_internal_error(record: ResourceState, error: Exception) -> ResourceScanResult:
-    """Log a bug, and return its resource as not compared, so that the stack's other findings still alert."""
-    summary = log_internal_error(log, f"comparing {record.logical_id} ({record.resource_type}) failed", error)
-    reason = f"the comparison failed with an internal error ({summary}); report a bug if this persists"
-    return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason)
-
-
 def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
     result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
     if is_withheld_read(failure, record.resource_type):
         return replace(result, resource=replace(result.resource, withheld_paths=((),)))
     return result
-
-
-def build_uncompared_result(
-    record: ResourceState, why: Outcome | NotComparedCause, reason: str = ""
-) -> ResourceScanResult:
-    """Return the result for a resource whose properties were not compared. A cause means NOT_COMPARED."""
-    resource = ResourceResult(
-        logical_id=record.logical_id,
-        resource_type=record.resource_type,
-        outcome=why if isinstance(why, Outcome) else Outcome.NOT_COMPARED,
-        cause=why if isinstance(why, NotComparedCause) else None,
-        reason=reason,
-    )
-    return ResourceScanResult(record=record, resource=resource)

@@ -18,7 +18,8 @@ from driftwarden.core.property_paths import iter_nodes
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import scan_resources
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import LiveResolver
 from driftwarden.secrets.collect import collect_recorded_credentials
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH

@@ -33,7 +33,7 @@ from driftwarden.core.property_paths import iter_nodes, overlaps
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.scan.resource.hashing import is_keyed
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints
 
 

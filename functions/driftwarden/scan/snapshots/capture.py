@@ -38,7 +38,7 @@ from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 

@@ -24,7 +24,7 @@ from driftwarden.core.model import ABSENT, Outcome, Path, ResourceState, StackSt
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.secrets.digests import digest_declaration, digest_value

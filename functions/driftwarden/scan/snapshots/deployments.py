@@ -34,7 +34,7 @@ from driftwarden.resources.registry import get_declaration, get_read_formats, se
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.capture import drop_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding, ResourceSnapshot
 from driftwarden.scan.snapshots.redeclared import exclude_open_finding, restore_open_elements

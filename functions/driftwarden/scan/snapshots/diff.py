@@ -22,7 +22,8 @@ from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult, describe_internal_error
+from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import iter_ended, list_acceptances
 from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values

@@ -22,7 +22,8 @@ from driftwarden.core.model import ABSENT, FailedOperation, NotComparedCause, Ou
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult, build_uncompared_result
+from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.correct_values import has_digest, mark_correct_values
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.document import ResourceSnapshot

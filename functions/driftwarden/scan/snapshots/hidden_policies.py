@@ -24,7 +24,8 @@ from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import ForeignPolicySnapshot
 from driftwarden.secrets.digests import digest_value
 

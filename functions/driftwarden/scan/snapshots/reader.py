@@ -18,7 +18,8 @@ from driftwarden.reports.storage.keys import build_snapshot_backup_key, build_sn
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import follow_resources
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.document import StackSnapshot, parse_snapshot

@@ -13,7 +13,8 @@ from driftwarden.core.model import StackId
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import list_relatives
 from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
 from driftwarden.secrets import MASK

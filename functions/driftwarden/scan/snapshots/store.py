@@ -37,7 +37,8 @@ from driftwarden.reports.storage.keys import (
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_relatives
 from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.scan.snapshots.deployments import follow_resources

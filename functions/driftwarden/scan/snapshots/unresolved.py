@@ -31,7 +31,8 @@ from driftwarden.resources.registry import get_declaration, get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
 from driftwarden.scan.resource.policy_copies import assign_target, isolate_copy
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
 from driftwarden.secrets import MASK, OfflineResolver, resolve_baseline

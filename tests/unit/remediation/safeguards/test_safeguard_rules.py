@@ -21,7 +21,8 @@ from driftwarden.remediation.safeguards.rules import (
     restores_masked_value,
 )
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from tests.support.reverts.stubs import Requests

@@ -18,7 +18,7 @@ from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.stack import ScanSettings

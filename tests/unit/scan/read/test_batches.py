@@ -13,7 +13,8 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.stack import ScanSettings, scan_stacks

@@ -13,7 +13,8 @@ from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve import get_record_tokens

@@ -30,7 +30,8 @@ from driftwarden.scan.resource.policy_copies import (
     isolate_copy,
 )
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import OpenFinding
 from driftwarden.scan.snapshots.open_findings.ends import (
     describe_end,

@@ -16,7 +16,8 @@ from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
 from driftwarden.state.acceptances import digest_scope

@@ -20,7 +20,7 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.correct_values import sort_lists
 from driftwarden.secrets import MASK
 from driftwarden.secrets.aliases import get_aliases, get_ignoring_case

@@ -16,7 +16,8 @@ from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.open_findings.expectations import may_attach
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue, get_enclosing_value

@@ -23,7 +23,8 @@ from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResolvedStep
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.resource.scanner import ResourceScanner, ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import ScanSettings, rescan_resource
 from driftwarden.secrets import OfflineResolver
 from tests.support.resources.responses import REGION, ResourceReader, StubResponses, assert_live

@@ -1,0 +1,64 @@
+"""Convert botocore's errors to a ReadError that names the request, and says what to do."""
+
+from __future__ import annotations
+
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+
+from driftwarden.aws.denials import (
+    advise_on_denied_read,
+    find_denied_action,
+)
+from driftwarden.aws.error_codes import (
+    ACCESS_DENIED_CODES,
+    describe_credential_error,
+    get_error_message,
+)
+from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.core.advice import CHECK_DECLARATION
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import ResourceState
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.resources.spec.types import Call
+from driftwarden.scan.read.quotas import DeadlineExceededError
+
+
+def wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceState) -> ReadError:
+    """Describe a request that got no valid response. `operation` has the form `sqs:GetQueueAttributes`."""
+    if isinstance(error, ParamValidationError):
+        detail = (
+            "was not sent because the stack has an invalid physical id, type or name for "
+            f"{record.logical_id}; {CHECK_DECLARATION}"
+        )
+    elif isinstance(error, DeadlineExceededError):
+        detail = (
+            f"was not sent because {error}. Run fewer scans at once in this account, split the stack, "
+            "or use `driftwarden drift`, which has no time limit"
+        )
+    elif isinstance(error, MalformedResponseError):
+        detail = f"returned a malformed response ({error.defect}). Check the endpoint and the proxy"
+    elif problem := describe_credential_error(error):
+        detail = f"was not sent. {problem}"
+    else:
+        detail = (
+            f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
+            "check the network and the endpoint"
+        )
+    return ReadError(f"{operation} {detail}.", operation=operation, code=type(error).__name__)
+
+
+def wrap_client_error(
+    error: ClientError, service: str, declared: Call, code: str, record: ResourceState
+) -> ReadError:
+    """Describe an error response. For a denial, the result's `action` is the IAM action to grant."""
+    operation = f"{service}:{declared.operation}"
+    message = get_error_message(error)
+    summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    # Cloud Control reports some denials of its handlers under other error codes.
+    denied = find_denied_action(message)
+    if code not in ACCESS_DENIED_CODES and not denied:
+        return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
+    action = declared.action or get_iam_action(service, declared.operation)
+    schema = get_schema(record.resource_type) if service == "cloudcontrol" else None
+    advice = advise_on_denied_read((schema and schema.read_actions) or [action], message)
+    return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=denied or action)
