@@ -82,13 +82,25 @@ def run_read(context: ReadContext) -> ReadResult:
     record = context.record
     if record.id_error:
         return ReadFailure(reason=record.id_error.reason)
-    result = DeletedResource() if record.is_missing else _run_reader(context)
-    is_rejected = isinstance(result, ReadFailure) and _INVALID_ID.search(result.code)
-    if not record.id_verified and (result == DeletedResource() or (is_rejected and not context.responses)):
+
+    result: ReadResult
+    if record.is_missing:
+        result = DeletedResource()
+    else:
+        result = _run_reader(context)
+
+    if not record.id_verified and _may_be_wrong_id(result, context):
         return UnsupportedResource(
             f"AWS found no {record.resource_type} with this id; it was deleted, or its API uses another id"
         )
     return result
+
+
+def _may_be_wrong_id(result: ReadResult, context: ReadContext) -> bool:
+    """Return whether AWS found nothing under the id, or rejected the first request as invalid."""
+    if isinstance(result, ReadFailure):
+        return bool(_INVALID_ID.search(result.code)) and not context.responses
+    return result == DeletedResource()
 
 
 def _run_reader(context: ReadContext) -> ReadResult:
@@ -98,23 +110,34 @@ def _run_reader(context: ReadContext) -> ReadResult:
             reason=f"the state records no physical id for {record.logical_id}; {RESTORE_STATE}"
         )
     try:
-        read = read_with_cloud_control if context.spec.service == SERVICE else read_declared_type
-        return _add_defined_children(read(context), context)
+        if context.spec.service == SERVICE:
+            result = read_with_cloud_control(context)
+        else:
+            result = read_declared_type(context)
+        return _add_defined_children(result, context)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
-        detail = log_internal_error(
-            log, f"reading {record.logical_id} ({record.resource_type}) failed", error
-        )
-        return ReadFailure(
-            reason=f"the reader of {record.resource_type} could not process a response "
-            f"({detail}; "
-            f"it called {', '.join(dict.fromkeys(context.called_operations)) or 'nothing'}). "
-            "Run the scan again, and report a bug if this persists.",
-            operation=context.called_operations[-1] if context.called_operations else "",
-            code="UnexpectedAnswer",
-        )
+        return _describe_reader_error(context, error)
+
+
+def _describe_reader_error(context: ReadContext, error: Exception) -> ReadFailure:
+    record = context.record
+    detail = log_internal_error(log, f"reading {record.logical_id} ({record.resource_type}) failed", error)
+
+    called = "nothing"
+    last_operation = ""
+    if context.called_operations:
+        called = ", ".join(dict.fromkeys(context.called_operations))
+        last_operation = context.called_operations[-1]
+    return ReadFailure(
+        reason=f"the reader of {record.resource_type} could not process a response "
+        f"({detail}; it called {called}). Run the scan again, and report a bug if this persists.",
+        operation=last_operation,
+        code="UnexpectedAnswer",
+    )
 
 
 def _add_defined_children(result: ReadResult, context: ReadContext) -> ReadResult:
+    """Add the children that a property defines, such as the routes in an API's OpenAPI document."""
     parent_type = find_parent_type(context.record.resource_type)
     if not (parent_type and parent_type.expansions and isinstance(result, LiveResource)):
         return result
@@ -159,9 +182,8 @@ def read_back(
         properties=properties,
         observed={},
     )
-    result = read_resource(
-        record, _get_default_access(region), {k: _parse_sibling(k, v) for k, v in siblings.items()}
-    )
+    sibling_records = {name: _parse_sibling(name, row) for name, row in siblings.items()}
+    result = read_resource(record, _get_default_access(region), sibling_records)
     match result:
         case LiveResource(live):
             return dict(prune(live, lambda value: value is not UNKNOWN))

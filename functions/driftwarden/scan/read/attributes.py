@@ -27,25 +27,28 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
         ResourceMissing: The resource does not exist.
         ValueUnavailable: The read failed, or the response lacks the attribute.
     """
-    spec = get_declaration(record.resource_type)
-    attribute = spec.attributes.get(name) if spec else None
-    if spec and isinstance(attribute, LiveAttribute):
-        reader = _build_reader(spec, attribute)
-        path = "Value"
-    else:
-        reader = select_reader(record)
-        path = name
+    reader, path = _select_attribute_reader(record, name)
     result = run_read(ReadContext(reader, replace(record, observed={}), access, {}))
     if isinstance(result, DeletedResource):
         raise ResourceMissing(f"{record.logical_id} was deleted")
     if not isinstance(result, LiveResource):
         raise ValueUnavailable(result.reason, fixable=isinstance(result, ReadFailure))
+
     value = get_path(result.properties, path)
     if value is ABSENT:
         raise ValueUnavailable("AWS did not return the attribute")
-    if not isinstance(value, int):
-        return value
-    return str(value)
+    if isinstance(value, int):
+        return str(value)
+    return value
+
+
+def _select_attribute_reader(record: ResourceState, name: str) -> tuple[ResourceType, str]:
+    """Return the reader of an attribute, and the attribute's path in the properties that it returns."""
+    if spec := get_declaration(record.resource_type):
+        attribute = spec.attributes.get(name)
+        if isinstance(attribute, LiveAttribute):
+            return _build_reader(spec, attribute), "Value"
+    return select_reader(record), name
 
 
 def _build_reader(spec: ResourceType, attribute: LiveAttribute) -> ResourceType:

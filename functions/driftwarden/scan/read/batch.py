@@ -34,7 +34,7 @@ BatchTargets: TypeAlias = dict[str, list[tuple[BatchRead, PrefetchedResponses]]]
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class BatchRequest:
-    """A batch request and the caches it fills. `params` still contains the NAMES placeholder."""
+    """A batch request and the caches it fills. `params` still contains the RESOURCE_NAMES placeholder."""
 
     service: str
     batch: BatchRead
@@ -63,26 +63,35 @@ class BatchRequest:
     def _fetch_pages(self) -> Iterator[Mapping[str, Any]]:
         operation = self.batch.operation
         region = self.access.region
-        params = map_leaves(self.params, lambda leaf: list(self.targets) if leaf is RESOURCE_NAMES else leaf)
+        params = map_leaves(self.params, self._insert_names)
         if self.batch.paginate:
             return self.access.paginate(self.service, operation, params, region)
         return iter([self.access.request(self.service, operation, params, region)])
 
+    def _insert_names(self, parameter: Any) -> Any:
+        if parameter is RESOURCE_NAMES:
+            return list(self.targets)
+        return parameter
+
     def _iter_items(self, page: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+        """Yield the name of each resource in a page, and its part of the page."""
         if not self.batch.items_path:
             yield from ((name, page) for name in self.targets)
             return
         name_source = self.batch.item_name
         for item in get_path(page, self.batch.items_path):
-            yield (name_source(item) if callable(name_source) else get_path(item, name_source)), item
+            if callable(name_source):
+                yield name_source(item), item
+            else:
+                yield get_path(item, name_source), item
 
     @property
     def _max_pages(self) -> int:
         """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
-        saved = sum(len(prefetched) for prefetched in self.targets.values())
         if self.batch.max_names:
             return 0
-        return max(1, saved // _CALLS_PER_PAGE)
+        saved_calls = sum(len(targets) for targets in self.targets.values())
+        return max(1, saved_calls // _CALLS_PER_PAGE)
 
 
 def plan_batch_requests(
@@ -97,12 +106,13 @@ def plan_batch_requests(
             if ABSENT in (params, name):
                 continue
             service = batch.service or context.spec.service
-            request = repr((service, batch.operation, params, batch.items_path, context.region))
-            if request not in requests:
-                requests[request] = BatchRequest(
+            key = repr((service, batch.operation, params, batch.items_path, context.region))
+            if key not in requests:
+                requests[key] = BatchRequest(
                     service=service, batch=batch, params=params, access=context.access, targets={}
                 )
-            requests[request].targets.setdefault(str(name), []).append((batch, prefetched))
+            requests[key].targets.setdefault(str(name), []).append((batch, prefetched))
+
     for batch_request in requests.values():
         if sum(map(len, batch_request.targets.values())) >= _MIN_BATCH_SIZE:
             yield from _split(batch_request)
@@ -117,8 +127,11 @@ def _split(request: BatchRequest) -> Iterator[BatchRequest]:
 
 
 def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> PrefetchedResponses:
+    """Return the functions that answer one resource's own calls from its item in a batch response."""
     if not batch.response_builders:
-        return {batch.operation: lambda _: {batch.items_path: [item]} if batch.items_path else item}
+        if batch.items_path:
+            return {batch.operation: lambda _: {batch.items_path: [item]}}
+        return {batch.operation: lambda _: item}
 
     def respond(build_response: Callable[[Any, Mapping[str, Any]], Any], request: Mapping[str, Any]) -> Any:
         joined = _join_item(batch, item, prefetched)

@@ -54,9 +54,8 @@ def _list_account(listing: AccountListing, call: Call, read: ReadContext) -> Map
         return None
     index = defaultdict(list)
     try:
-        for number, page in enumerate(
-            read.access.paginate(read.spec.service, call.operation, {}, read.region)
-        ):
+        pages = read.access.paginate(read.spec.service, call.operation, {}, read.region)
+        for number, page in enumerate(pages):
             if number == max_pages:
                 return None
             for child in page[str(call.result_path)]:
@@ -110,19 +109,24 @@ class ChildReadContext(ReadContext):
 
     def list_children(self, collection: ChildCollection) -> list[Child]:
         """Return the live children that are not implicit. Raises ReadError if a request fails."""
-        listed = (
-            collection.list_children(self) if collection.list_children else self.fetch(collection.calls[0])
-        )
-        return [
-            child for child in listed if not (collection.is_implicit and collection.is_implicit(child, self))
-        ]
+        if collection.list_children:
+            listed = collection.list_children(self)
+        else:
+            listed = self.fetch(collection.calls[0])
+
+        if collection.is_implicit:
+            return [child for child in listed if not collection.is_implicit(child, self)]
+        return list(listed)
 
     def fetch(self, call: Call, **params: Any) -> Any:
         """Send a call at most once. See `ChildRead.fetch`."""
         if call.when and not call.when(self):
             return []
-        if call.cached_path and (cached := self.get(call.cached_path)) is not ABSENT:
-            return cached
+        if call.cached_path:
+            cached = self.get(call.cached_path)
+            if cached is not ABSENT:
+                return cached
+
         request = self.fill(call.params)
         if request is ABSENT:
             raise ReadError(
@@ -130,20 +134,29 @@ class ChildReadContext(ReadContext):
                 operation=call.operation,
             )
         request |= params
+
         key = repr((call.operation, request))
         if key not in self._results:
             listed = self._find_in_account_listing(call, request)
-            self._results[key] = self._request(call, request) if listed is None else listed
+            if listed is None:
+                listed = self._request(call, request)
+            self._results[key] = listed
         return self._results[key]
 
     def _find_in_account_listing(self, call: Call, request: Mapping[str, Any]) -> list[Child] | None:
-        listing = next((c.account_listing for c in self._parent_type.children if c.calls[0] is call), None)
+        listing = self._get_account_listing(call)
         if listing is None or self._listings is None:
             return None
         index = self._listings.load(listing, call, self)
         if index is None:
             return None
         return index.get(request[listing.parameter], [])
+
+    def _get_account_listing(self, call: Call) -> AccountListing | None:
+        for collection in self._parent_type.children:
+            if collection.calls[0] is call:
+                return collection.account_listing
+        return None
 
     def _request(self, call: Call, request: Mapping[str, Any]) -> Any:
         # Lambda and IAM use the parent's not-found code for a missing policy or login. A parent that was
@@ -154,15 +167,15 @@ class ChildReadContext(ReadContext):
             *UNKNOWN_OPERATION_CODES,
         )
         path = str(call.result_path)
-        response = self.call(
-            call.operation,
-            request,
-            not_configured_codes=empty_codes,
-            paginate_path=path if call.paginate else "",
+        paginate_path = path if call.paginate else ""
+        result = self.call(
+            call.operation, request, not_configured_codes=empty_codes, paginate_path=paginate_path
         )
-        if isinstance(response, dict):
-            response.pop("ResponseMetadata", None)
-        result = response if call.paginate else get_path(response, path)
+        if isinstance(result, dict):
+            result.pop("ResponseMetadata", None)
+
+        if not call.paginate:
+            result = get_path(result, path)
         if result is ABSENT:
             return []
         return result

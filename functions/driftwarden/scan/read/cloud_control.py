@@ -47,10 +47,11 @@ def read_with_cloud_control(context: ReadContext) -> ReadResult:
         if extra == DeletedResource():
             return result
         return extra
-    is_uncertain = isinstance(result, UnsupportedResource) or (
-        result == DeletedResource() and record.source_id
-    )
-    parent = find_parent_type(record.resource_type) if is_uncertain else None
+
+    is_unconfirmed_deletion = result == DeletedResource() and bool(record.source_id)
+    if not (isinstance(result, UnsupportedResource) or is_unconfirmed_deletion):
+        return result
+    parent = find_parent_type(record.resource_type)
     if parent is None or parent.fallback_reader is None:
         return result
     return _read_with(parent.fallback_reader, context)
@@ -73,6 +74,7 @@ def _get_resource(context: ReadContext) -> ReadResult:
         return UnsupportedResource(
             f"Cloud Control returns {resource_type} in a different shape than the template"
         )
+
     result = read_declared_type(context)
     spec = get_declaration(resource_type)
     if spec and spec.optional_read and _is_denied(result):
@@ -83,6 +85,7 @@ def _get_resource(context: ReadContext) -> ReadResult:
         )
     if _failed_with(result, *_NO_READ_HANDLER_CODES):
         return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")
+
     if isinstance(result, LiveResource) and _has_deleted_status(context.record, result.properties):
         return DeletedResource()
     if isinstance(result, LiveResource):

@@ -11,7 +11,7 @@ from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import closing
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from zipfile import BadZipFile, ZipFile, ZipInfo
 
 from botocore.awsrequest import AWSRequest
@@ -77,12 +77,20 @@ def download_package(access: ReadAccess, url: str, code_hash: str) -> bytes:
     return package
 
 
-def match_inline_code(package: bytes, text: str) -> tuple[str, list[str]] | None:
-    """Compare a package with inline code.
+class InlineMatch(NamedTuple):
+    """A package whose only source file is the template's inline code.
 
-    Returns:
-        If its only source file is `text`, a digest of all files and the names of the others. Otherwise None.
+    Attributes:
+        files_digest: A digest of all files in the package.
+        skipped_files: The names of the helper files, which were not compared.
     """
+
+    files_digest: str
+    skipped_files: list[str]
+
+
+def match_inline_code(package: bytes, text: str) -> InlineMatch | None:
+    """Compare a package with inline code. Return None unless its only source file is `text`."""
     try:
         with ZipFile(io.BytesIO(package)) as archive:
             entries = [entry for entry in archive.infolist() if not entry.is_dir()]
@@ -91,15 +99,18 @@ def match_inline_code(package: bytes, text: str) -> tuple[str, list[str]] | None
             files = sorted((entry.filename, _read_entry(archive, entry)) for entry in entries)
     except (BadZipFile, EOFError, RuntimeError, zlib.error):
         return None
+
     sources = [
         content.decode(errors="replace") for name, content in files if not _HELPER_FILE.fullmatch(name)
     ]
     # CloudFormation returns a template with `?` in place of each non-ASCII character.
     expected = restore_text(text.strip(string.whitespace), sources)
-    skipped = [name for name, _ in files if _HELPER_FILE.fullmatch(name)]
-    if sources == [expected]:
-        return hashlib.sha256(repr(files).encode()).hexdigest(), skipped
-    return None
+    if sources != [expected]:
+        return None
+    return InlineMatch(
+        files_digest=hashlib.sha256(repr(files).encode()).hexdigest(),
+        skipped_files=[name for name, _ in files if _HELPER_FILE.fullmatch(name)],
+    )
 
 
 def _read_entry(archive: ZipFile, entry: ZipInfo) -> bytes:

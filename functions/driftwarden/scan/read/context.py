@@ -133,7 +133,10 @@ class ReadContext:
         self.region = access.region
         self.id = record.physical_id
         self.parts = record.physical_id.split("|")
-        self.properties = record.properties if resolved_properties is None else resolved_properties
+        self.properties = record.properties
+        if resolved_properties is not None:
+            self.properties = resolved_properties
+
         self.responses: dict[str, Any] = {}
         self.child_responses: dict[str, Any] = {}
         self.called_operations: list[str] = []
@@ -144,10 +147,12 @@ class ReadContext:
         self.allows_partial_read = False
         self.denials: dict[str, str] = {}
         self.access = access
-        self._main_operation = next((c.operation for c in (*spec.calls, *spec.extra_read_calls)), "")
-        self._declared_calls = {
-            c.operation: c for c in (*spec.calls, *spec.extra_read_calls, *spec.update_read_calls)
-        }
+
+        read_calls = (*spec.calls, *spec.extra_read_calls)
+        self._declared_calls = {call.operation: call for call in (*read_calls, *spec.update_read_calls)}
+        self._main_operation = ""
+        if read_calls:
+            self._main_operation = read_calls[0].operation
 
     @property
     def account(self) -> str:
@@ -181,7 +186,8 @@ class ReadContext:
             return get_partition(self.region)
         if head == "account":
             return self.account
-        if isinstance(result := self.responses.get(head, ABSENT), ReadError):
+        result = self.responses.get(head, ABSENT)
+        if isinstance(result, ReadError):
             raise result
         return result
 
@@ -245,33 +251,37 @@ class ReadContext:
         send = partial(self._call, operation, params, not_configured_codes, paginate_path, region)
         if self.prefetch_cache is None:
             return send()
-        prefetched = None if region else self.prefetch_cache.get_prefetched(operation, params)
-        if prefetched is not None:
-            if not paginate_path:
-                return prefetched
+
+        prefetched = None
+        if not region:  # Batch calls read only the stack's region.
+            prefetched = self.prefetch_cache.get_prefetched(operation, params)
+        if prefetched is None:
+            return self.prefetch_cache.fetch_direct((operation, params, region), send)
+        if paginate_path:
             return _merge_pages(iter([prefetched]), paginate_path)
-        return self.prefetch_cache.fetch_direct((operation, params, region), send)
+        return prefetched
 
     def _call(
         self,
         operation: str,
         params: Mapping[str, Any],
-        absent: tuple[str, ...],
+        not_configured_codes: tuple[str, ...],
         paginate_path: str,
         region: str,
     ) -> Any:
         declared = self._declared_calls[operation]
         service = declared.service or self.spec.service
         call_region = region or self.region
-        if absent and (service, operation, call_region) in self.access.unsupported_operations:
+        if not_configured_codes and (service, operation, call_region) in self.access.unsupported_operations:
             return ABSENT
+
         self.called_operations.append(f"{service}:{operation}")
         for retries_left in range(_THROTTLE_RETRIES, -1, -1):
             try:
                 return self._send(service, declared, params, paginate_path, call_region)
             except ClientError as error:
                 code = get_error_code(error)
-                if _matches_code(error, code, absent):
+                if _matches_code(error, code, not_configured_codes):
                     if _matches_code(error, code, UNKNOWN_OPERATION_CODES):
                         self.access.unsupported_operations.add((service, operation, call_region))
                     return ABSENT
@@ -297,13 +307,15 @@ class ReadContext:
             )
         if not paginate_path:
             return self.access.request(service, declared.operation, params, region)
-        tokens = declared.paginate if isinstance(declared.paginate, tuple) else None
-        joined = _merge_pages(
-            self.access.paginate(service, declared.operation, params, region, tokens), paginate_path
-        )
-        if joined is not ABSENT:
-            return joined
-        return declared.default
+
+        tokens = None
+        if isinstance(declared.paginate, tuple):
+            tokens = declared.paginate
+        pages = self.access.paginate(service, declared.operation, params, region, tokens)
+        merged = _merge_pages(pages, paginate_path)
+        if merged is ABSENT:
+            return declared.default
+        return merged
 
 
 def _create_paginator(client: Any, operation: str, request_token: str, response_token: str) -> Paginator:
@@ -314,10 +326,12 @@ def _create_paginator(client: Any, operation: str, request_token: str, response_
 
 def _merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
     if list_path != ALL_LISTS:
-        found = [part for page in pages if (part := get_path(page, list_path)) is not ABSENT]
+        parts = [get_path(page, list_path) for page in pages]
+        found = [part for part in parts if part is not ABSENT]
         if not found:
             return ABSENT
         return [item for part in found for item in part]
+
     lists: dict[str, list[Any]] = {}
     for page in pages:
         for name, value in page.items():
@@ -333,12 +347,16 @@ def _unwrap_id(value: Any) -> Any:
 
 
 def _propagate_absent(filled: Any) -> Any:
-    values = filled.values() if isinstance(filled, dict) else filled
+    """Return a list or dict, or ABSENT if one of its values is."""
+    values = filled
+    if isinstance(filled, dict):
+        values = filled.values()
     if any(v is ABSENT for v in values):
         return ABSENT
     return filled
 
 
 def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
+    """Match an error against entries of the form `Code` or `Code: start of the message`."""
     message = f"{code}: {get_error_message(error)}"
     return any(code == pattern or (": " in pattern and message.startswith(pattern)) for pattern in codes)

@@ -1,4 +1,8 @@
-"""Run a resource type's declared calls and map the responses to CloudFormation properties."""
+"""Run a resource type's declared calls and map the responses to CloudFormation properties.
+
+The first declared call is the main call, which shows whether the resource exists. The others are sub-calls.
+For a queue, the main call is `GetQueueAttributes`, and `ListQueueTags` is a sub-call.
+"""
 
 from __future__ import annotations
 
@@ -63,30 +67,44 @@ def refresh_main_response(context: ReadContext) -> None:
 
 def _read_properties(spec: ResourceType, context: ReadContext) -> dict[str, Any]:
     if spec.calls:
-        main = context.responses["main"] = _run_main_call(spec, context)
-        if (status_path := spec.calls[0].status_path) and is_deleted_status(get_path(main, status_path)):
+        main = _run_main_call(spec, context)
+        context.responses["main"] = main
+        status_path = spec.calls[0].status_path
+        if status_path and is_deleted_status(get_path(main, status_path)):
             raise ResourceDeletedError
+    _run_sub_calls(spec, context)
+    return mark_unmodeled_fields(context, _convert_responses(spec, context))
+
+
+def _run_sub_calls(spec: ResourceType, context: ReadContext) -> None:
+    """Store each sub-call's result. Independent calls run concurrently, and the others in declared order."""
     calls = {call.result_key: call for call in spec.calls[1:]}
-    independent = [call for call in calls.values() if _needs_only_main(call, calls)]
-    work = [partial(_run_sub_call, call, context) for call in independent]
+    independent = {key: call for key, call in calls.items() if _needs_only_main(call, calls)}
+    work = [partial(_run_sub_call, call, context) for call in independent.values()]
     futures = context.access.scheduler.run_concurrently(spec.service, context.region, work)
-    futures_by_key = dict(zip((call.result_key for call in independent), futures, strict=True))
-    for name, call in calls.items():
-        run = futures_by_key[name].result if name in futures_by_key else partial(_run_sub_call, call, context)
-        context.responses[name] = context.catch_denial(run)
+    futures_by_key = dict(zip(independent, futures, strict=True))
+
+    for key, call in calls.items():
+        if key in futures_by_key:
+            context.responses[key] = context.catch_denial(futures_by_key[key].result)
+        else:
+            context.responses[key] = context.catch_denial(partial(_run_sub_call, call, context))
+
+
+def _convert_responses(spec: ResourceType, context: ReadContext) -> dict[str, Any]:
+    """Return the properties that have a value. One that needs a denied sub-call is UNKNOWN."""
     properties = {
         name: context.catch_denial(partial(read_property, name, prop, context))
         for name, prop in spec.readable_properties.items()
     }
     context.denials = {name: str(value) for name, value in properties.items() if isinstance(value, ReadError)}
     properties |= dict.fromkeys(context.denials, UNKNOWN)
+
     for path, prop in spec.properties.items():
         if prop.if_declared:
             declared = context.get(f"props.{path}") is not ABSENT
             properties = _keep_if_declared(declared, properties, *path.split("."))
-    return mark_unmodeled_fields(
-        context, {name: value for name, value in properties.items() if value is not ABSENT}
-    )
+    return {name: value for name, value in properties.items() if value is not ABSENT}
 
 
 def _keep_if_declared(declared: bool, fields: Any, name: str, *inner: str) -> Any:
@@ -113,10 +131,11 @@ def _needs_only_main(call: Call, names: Collection[str]) -> bool:
 
 
 def _references_none(template: Any, names: Collection[str]) -> bool:
-    prefixes = [f"{{{name}" for name in names]
-    return not any(map(callable, iter_nodes(template))) and not any(
-        prefix in text for text in iter_strings(template) for prefix in prefixes
-    )
+    """Return whether a request has no placeholder for any of the named results."""
+    if any(map(callable, iter_nodes(template))):
+        return False  # A function may read any result.
+    prefixes = ["{" + name for name in names]
+    return not any(prefix in text for text in iter_strings(template) for prefix in prefixes)
 
 
 def read_property(name: str, prop: Prop, context: ReadContext) -> Any:
@@ -124,14 +143,19 @@ def read_property(name: str, prop: Prop, context: ReadContext) -> Any:
     if prop.read:
         value = prop.read(context)
     else:
-        raw_value = context.get(context.spec.get_response_path(name))
-        convert = (
-            prop.convert if context.record.observed is not None else prop.convert_uncaptured or prop.convert
-        )
-        value = ABSENT if raw_value is ABSENT else convert(raw_value)
+        value = _convert_field(name, prop, context)
     if value is not ABSENT:
         return value
     return prop.empty
+
+
+def _convert_field(name: str, prop: Prop, context: ReadContext) -> Any:
+    raw_value = context.get(context.spec.get_response_path(name))
+    if raw_value is ABSENT:
+        return ABSENT
+    if context.record.observed is None and prop.convert_uncaptured:
+        return prop.convert_uncaptured(raw_value)
+    return prop.convert(raw_value)
 
 
 def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
@@ -141,46 +165,67 @@ def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
         raise NotAddressableError(
             f"{context.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"
         )
+
     response = _send_call(call, context, params)
     if callable(call.result_path):
         part = call.result_path(response, context)
         if part is ABSENT:
             raise ResourceDeletedError
         return part
-    part = response if call.paginate else get_path(response, call.result_path)
+
+    part = _select_result(call, response)
     if call.match:
         part = _find_match(call, call.match, response, part, context)
     if part is not ABSENT and (part or not call.result_path):
         return part
+
     if _has_empty_list(response, call.result_path):
         raise ResourceDeletedError
     operation = f"{call.service or spec.service}:{call.operation}"
     raise EmptyResponseError(operation, call.result_path or "anything")
 
 
+def _select_result(call: Call, response: Any) -> Any:
+    """Return the part of a response at the call's result path."""
+    if call.paginate:
+        return response  # Merging the pages has selected it already.
+    return get_path(response, str(call.result_path))
+
+
 def _find_match(
     call: Call, matches: Callable[[Any, ReadContext], bool], response: Any, part: Any, context: ReadContext
 ) -> Any:
-    parent_path = str(call.result_path).rpartition(".")[0]
-    if part is ABSENT and (not parent_path or get_path(response, parent_path) is ABSENT):
-        return ABSENT
-    elements = () if part is ABSENT else part
-    found = next((element for element in elements if matches(element, context)), ABSENT)
-    if found is ABSENT:
+    """Return the resource's element of the list `part`, or ABSENT if the response is too empty to tell.
+
+    Raises:
+        ResourceDeletedError: No element matches, or the list's parent structure has no list.
+    """
+    if part is ABSENT:
+        parent_path = str(call.result_path).rpartition(".")[0]
+        if not parent_path or get_path(response, parent_path) is ABSENT:
+            return ABSENT
         raise ResourceDeletedError
-    return found
+
+    for element in part:
+        if matches(element, context):
+            return element
+    raise ResourceDeletedError
 
 
 def _has_empty_list(response: Any, path: str) -> bool:
+    """Return whether a path such as `Vpcs.0` indexes an empty list."""
     segments = path.split(".")
-    return any(
-        s.isdigit() and get_path(response, ".".join(segments[:i])) == [] for i, s in enumerate(segments)
-    )
+    for position, segment in enumerate(segments):
+        list_path = ".".join(segments[:position])
+        if segment.isdigit() and get_path(response, list_path) == []:
+            return True
+    return False
 
 
 def _run_sub_call(call: Call, context: ReadContext) -> Any:
     if call.when and not call.when(context):
         return ABSENT
+
     if context.prefetch_cache and context.prefetch_cache.is_valid:
         inferred = _infer_result(call, context)
         if inferred is not UNKNOWN:
@@ -195,7 +240,8 @@ def _run_sub_call(call: Call, context: ReadContext) -> Any:
         return ABSENT
     if callable(call.result_path):
         return call.result_path(response, context)
-    part = response if call.paginate else get_path(response, call.result_path)
+
+    part = _select_result(call, response)
     if part is not ABSENT:
         return part
     return call.default
@@ -211,11 +257,17 @@ def _infer_result(call: Call, context: ReadContext) -> Any:
 
 
 def _send_call(
-    call: Call, context: ReadContext, params: Mapping[str, Any], absent: tuple[str, ...] = ()
+    call: Call, context: ReadContext, params: Mapping[str, Any], extra_codes: tuple[str, ...] = ()
 ) -> Any:
-    part = call.result_path if call.result_path and isinstance(call.result_path, str) else ALL_LISTS
-    paginate_path = part if call.paginate else ""
-    codes = call.not_configured_codes + absent
+    """Send a call. Return ABSENT for its `not_configured_codes`, and for `extra_codes`."""
+    if not call.paginate:
+        paginate_path = ""
+    elif call.result_path and isinstance(call.result_path, str):
+        paginate_path = call.result_path
+    else:
+        paginate_path = ALL_LISTS
+
+    codes = call.not_configured_codes + extra_codes
     response = context.call(call.operation, params, not_configured_codes=codes, paginate_path=paginate_path)
     if isinstance(response, dict):
         response.pop("ResponseMetadata", None)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
 from driftwarden.aws.denials import (
@@ -53,12 +55,20 @@ def wrap_client_error(
     """Describe an error response. For a denial, the result's `action` is the IAM action to grant."""
     operation = f"{service}:{declared.operation}"
     message = get_error_message(error)
-    summary = f"{operation} failed with {code or 'no error code'}" + (f" ({message})" if message else "")
+    summary = f"{operation} failed with {code or 'no error code'}"
+    if message:
+        summary += f" ({message})"
+
     # Cloud Control reports some denials of its handlers under other error codes.
     denied = find_denied_action(message)
     if code not in ACCESS_DENIED_CODES and not denied:
         return ReadError(f"{summary}. Run the scan again.", operation=operation, code=code)
+
     action = declared.action or get_iam_action(service, declared.operation)
-    schema = get_schema(record.resource_type) if service == "cloudcontrol" else None
-    advice = advise_on_denied_read((schema and schema.read_actions) or [action], message)
+    needed_actions: Sequence[str] = [action]
+    if service == "cloudcontrol":
+        schema = get_schema(record.resource_type)
+        if schema and schema.read_actions:
+            needed_actions = schema.read_actions
+    advice = advise_on_denied_read(needed_actions, message)
     return ReadError(f"{summary}. {advice}.", operation=operation, code=code, action=denied or action)

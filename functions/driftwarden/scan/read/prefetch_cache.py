@@ -34,8 +34,9 @@ class PrefetchCache:
 
     def get_prefetched(self, operation: str, params: Mapping[str, Any]) -> Any:
         """Return the prefetched response, or None on a miss or after invalidation."""
-        responder = self._prefetched.get(operation) if self.is_valid else None
-        response = ABSENT if responder is None else responder(params)
+        if not self.is_valid or operation not in self._prefetched:
+            return None
+        response = self._prefetched[operation](params)
         if response is ABSENT:
             return None
         self.used = True
@@ -46,9 +47,11 @@ class PrefetchCache:
 
         `send` is called unless the request was already sent and `invalidate` has been called.
         """
-        for cached_request, response in () if self.is_valid else self._direct:
-            if cached_request == request:
-                return response
+        if not self.is_valid:
+            for cached_request, cached_response in self._direct:
+                if cached_request == request:
+                    return cached_response
+
         response = send()
         self._direct.append((request, response))
         return response

@@ -165,7 +165,9 @@ class RateLimiter:
         key = service, quota.group or operation, region
         bucket = self._buckets.get(key)
         if bucket is None:
-            bucket = self._buckets[key] = TokenBucket(quota.rate * self._share, quota.burst * self._share)
+            bucket = TokenBucket(quota.rate * self._share, quota.burst * self._share)
+            self._buckets[key] = bucket
+
         operation_key = service, operation, region
         if throttle_count > self._throttle_counts.get(operation_key, 0):
             bucket.slow_down(now)

@@ -26,8 +26,10 @@ class TokenBucket:
     """
 
     def __init__(self, rate: float, burst: float) -> None:
-        self._max_rate = self.rate = rate
-        self._burst = self._tokens = burst
+        self.rate = rate
+        self._max_rate = rate
+        self._burst = burst
+        self._tokens = burst
         self._recovery_step = 0.0
         self._updated_at: float | None = None
         self._throttled_at: float | None = None
@@ -40,8 +42,11 @@ class TokenBucket:
             self.rate = min(self._max_rate, self.rate + elapsed * self._recovery_step)
             self._tokens = min(self._burst, self._tokens + elapsed * self.rate)
         self._updated_at = now
+
         self._tokens -= 1
-        delay = -self._tokens / self.rate if self._tokens < 0 else 0.0
+        delay = 0.0
+        if self._tokens < 0:
+            delay = -self._tokens / self.rate
         self._recent.append(now + delay)
         return delay
 
@@ -50,6 +55,7 @@ class TokenBucket:
         if self._throttled_at is not None and now - self._throttled_at < _THROTTLE_WINDOW_SECONDS:
             return
         self._throttled_at = now
+
         recent_requests = sum(1 for timestamp in self._recent if now - 1 < timestamp <= now)
         previous_rate = min(self.rate, float(max(recent_requests, 1)))
         self.rate = max(_MIN_RATE, previous_rate / 2)

@@ -76,7 +76,8 @@ class ReadScheduler:
         # A previous run can leave events behind, such as those of helper jobs that it cancelled.
         self._events = SimpleQueue()
         self._active = 0
-        self._queues = queues = _JobQueues((*dependencies, *jobs))
+        queues = _JobQueues((*dependencies, *jobs))
+        self._queues = queues
         threads = ThreadPoolExecutor(MAX_ACTIVE_THREADS + _MAX_SLEEPING_THREADS, thread_name_prefix="read")
 
         def finish(job: ReadJob[Any], future: Future[Any]) -> None:
@@ -153,6 +154,8 @@ class _JobQueues:
                 # Prioritise jobs that block others.
                 weight[dependency.service, dependency.region] += job.calls
                 self._dependents[dependency].append(job)
+
+        # The services with the most calls come first, so they are the first to get free threads.
         self._ready: dict[tuple[str, str], list[tuple[int, int, int, ReadJob[Any]]]] = {
             key: [] for key, _ in weight.most_common()
         }
@@ -166,7 +169,8 @@ class _JobQueues:
         """Dequeue up to `free` jobs within the per-service concurrency limits."""
         taken: list[ReadJob[Any]] = []
         for key, queue in self._ready.items():
-            concurrency = CONCURRENCY.get(key[0], DEFAULT_CONCURRENCY)
+            service, _region = key
+            concurrency = CONCURRENCY.get(service, DEFAULT_CONCURRENCY)
             while queue and self._running[key] < concurrency and len(taken) < free:
                 *_, job = heapq.heappop(queue)
                 taken.append(job)

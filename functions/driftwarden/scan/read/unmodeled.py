@@ -44,9 +44,11 @@ def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
     The locked botocore has every field of the bundled schemas, so an upgrade clears a gap at one of them.
     """
     for path in sorted(context.unmodeled_paths, key=str):
-        fixable = not get_property_context(context.spec.name, path).is_unknown
-        reason = "the installed botocore cannot read it; upgrade boto3 and botocore"
-        yield Gap(path=path, reason=reason if fixable else UNSUPPORTED_REASON, fixable=fixable)
+        if get_property_context(context.spec.name, path).is_unknown:
+            yield Gap(path=path, reason=UNSUPPORTED_REASON, fixable=False)
+        else:
+            reason = "the installed botocore cannot read it; upgrade boto3 and botocore"
+            yield Gap(path=path, reason=reason, fixable=True)
 
 
 def _find_response_shape(context: ReadContext, name: str) -> Any:
@@ -56,7 +58,12 @@ def _find_response_shape(context: ReadContext, name: str) -> Any:
     head, _, rest = path.partition(".")
     if head in ("id", "props", "region", "account", "partition"):
         return None
-    call, rest = (calls[head], rest) if head in calls else (calls["main"], path)
+    if head in calls:
+        call = calls[head]
+    else:
+        call = calls["main"]
+        rest = path
+
     output = _get_output_shape(context, call)
     if output is ABSENT:
         return ABSENT
@@ -88,9 +95,11 @@ def find_result_shape(context: ReadContext, call: Call, result: Any) -> Any:
 def is_omitted_by_aws(context: ReadContext, name: str) -> bool:
     """Return whether the service model has a response field of this name, but no stored response does."""
     field = context.spec.to_api_name(name)
-    calls = (*context.spec.calls, *context.spec.extra_read_calls)
-    shapes = (shape for call in calls for shape in _iter_structures(_get_output_shape(context, call), set()))
-    return any(field in s.members for s in shapes) and field not in dict(iter_fields(context.responses))
+    for call in (*context.spec.calls, *context.spec.extra_read_calls):
+        structures = _iter_structures(_get_output_shape(context, call), set())
+        if any(field in structure.members for structure in structures):
+            return field not in dict(iter_fields(context.responses))
+    return False
 
 
 def _get_output_shape(context: ReadContext, call: Call) -> Any:
@@ -102,7 +111,9 @@ def _get_output_shape(context: ReadContext, call: Call) -> Any:
 
 
 def _descend(shape: Any, path: str) -> Any:
-    for name in (segment for segment in path.split(".") if segment and not segment.isdigit()):
+    """Return the shape at a dotted path, ABSENT if the model lacks it, or None if that is unknown."""
+    names = [segment for segment in path.split(".") if segment and not segment.isdigit()]
+    for name in names:
         while isinstance(shape, ListShape):
             shape = shape.member
         if not isinstance(shape, StructureShape) or shape.is_document_type:

@@ -52,7 +52,10 @@ def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
     if live in (ABSENT, False, [], {}) and _is_unmodeled(context, expected, path):
         context.unmodeled_paths.add(path)
         return expected
-    fields = {} if live is ABSENT else live
+
+    fields = live
+    if live is ABSENT:
+        fields = {}
     if not (isinstance(expected, Mapping) and isinstance(fields, Mapping)):
         return live
     filled = {
@@ -81,6 +84,7 @@ class OfflineContext(ReadContext):
 
 
 def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
+    """Return whether the expected value appears once the responses have the field that the model lacks."""
     if not (isinstance(path[-1], str) and path[-1].isalnum()):
         return False
     try:
@@ -95,7 +99,10 @@ def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhe
     spec = context.spec
     name = str(path[0])
     field = spec.to_api_name(str(path[-1]))
-    value = recase_keys(False)(expected) if spec.camel_case_api else expected
+    value = expected
+    if spec.camel_case_api:
+        value = recase_keys(False)(expected)
+
     probe = OfflineContext(spec, context.record, context.access, context.siblings, context.properties)
     probe.responses.update(context.responses)
     for call in spec.calls:
@@ -119,8 +126,10 @@ def _add_field(node: Any, shape: Any, added: Properties, everywhere: bool) -> An
         return {key: _add_field(item, shape.value, added, everywhere) for key, item in node.items()}
     if not (isinstance(node, Mapping) and isinstance(shape, StructureShape)) or shape.is_document_type:
         return node
+
     fields = {key: _add_field(item, shape.members.get(key), added, everywhere) for key, item in node.items()}
-    is_modeled = not {*map(str.lower, added)}.isdisjoint(map(str.lower, shape.members))
+    modeled_names = {name.lower() for name in shape.members}
+    is_modeled = any(name.lower() in modeled_names for name in added)
     if is_modeled and not everywhere:
         return fields
     return {**added, **fields}

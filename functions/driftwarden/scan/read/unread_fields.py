@@ -24,30 +24,46 @@ from driftwarden.scan.read.unmodeled_nested import PROBE_ERRORS, OfflineContext,
 def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[ResourceState, list[Gap]]:
     """Return the record without the captured fields that the read cannot return, and a gap for each."""
     record = context.record
-    gaps = []
     # Cloud Control returns to us whatever it returned to cdkd.
     if record.observed is None or record.provisioned_by == "cc-api":
         return record, []
 
-    def prune(prop: PropertyContext, value: Any, path: Path) -> Any:
+    pruner = _CapturePruner(context, live)
+    observed = pruner.prune(get_record_context(record), record.observed, ())
+    if not pruner.gaps:
+        return record, []
+    return replace(record, observed=observed), pruner.gaps
+
+
+class _CapturePruner:
+    """Removes the unread fields from one capture, and collects their gaps."""
+
+    def __init__(self, context: ReadContext, live: Properties) -> None:
+        self.gaps: list[Gap] = []
+        self._context = context
+        self._live = live
+
+    def prune(self, prop: PropertyContext, value: Any, path: Path) -> Any:
+        """Return the captured value at `path` without its unread fields."""
         if isinstance(value, list):
-            return [prune(prop.element, item, (*path, index)) for index, item in enumerate(value)]
+            return [self.prune(prop.element, item, (*path, index)) for index, item in enumerate(value)]
         if not isinstance(value, Mapping) or prop.closed or prop.is_resource_tags:
             return value
+
         kept = {}
         for name, item in value.items():
             child = prop.get_child(prop.get_schema_name(name))
-            inner = (*path, name)
-            if returned := list(_iter_values(live, inner)):
-                kept[name] = item if item in returned or UNKNOWN in returned else prune(child, item, inner)
-            elif _is_unread(context, child, inner, item):
-                gaps.append(Gap(path=inner, reason=UNSUPPORTED_REASON))
+            child_path = (*path, name)
+            live_values = list(_iter_values(self._live, child_path))
+            if item in live_values or UNKNOWN in live_values:
+                kept[name] = item
+            elif live_values:
+                kept[name] = self.prune(child, item, child_path)
+            elif _is_unread(self._context, child, child_path, item):
+                self.gaps.append(Gap(path=child_path, reason=UNSUPPORTED_REASON))
             else:
                 kept[name] = item
         return kept
-
-    observed = prune(get_record_context(record), record.observed, ())
-    return replace(record, observed=observed) if gaps else record, gaps
 
 
 def _is_unread(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
@@ -79,7 +95,8 @@ def _iter_values(root: Any, path: Path) -> Iterator[Any]:
     if not path:
         yield root
     elif isinstance(root, list) and isinstance(path[0], int):
-        yield from (value for item in root for value in _iter_values(item, path[1:]))
+        for item in root:
+            yield from _iter_values(item, path[1:])
     elif isinstance(root, Mapping):
         for name, item in root.items():
             if name.lower() == str(path[0]).lower():

@@ -1,4 +1,9 @@
-"""Find the policies and child resources of a resource that no stack declares."""
+"""Find the policies and child resources of a resource that no stack declares.
+
+A collection is one kind of child, such as the inline policies of a role. Each live child is declared by this
+stack, declared by another stack ("foreign"), created by AWS for a declared resource ("implied"), or an
+addition. A child's definition is the value that a report shows for it.
+"""
 
 from __future__ import annotations
 
@@ -67,8 +72,13 @@ class Addition:
     listed: Any = field(default=ABSENT, repr=False)
 
 
-class _Candidate(NamedTuple):
-    """Whether a stack declares a child that has no known owner, and whether it may do so with a secret."""
+class _PossibleDeclaration(NamedTuple):
+    """Whether a stack may declare a child that has no known owner.
+
+    Attributes:
+        answer: Unknown if, for example, a stack that could declare the child cannot be read.
+        has_secret: Whether the declaration contains a secret, so that the child's values must be hidden.
+    """
 
     answer: Answer
     has_secret: bool = False
@@ -101,9 +111,11 @@ class AdditionScan:
     def run(self, collections: Sequence[ChildCollection]) -> None:
         """Compare each collection. A failure affects only its own collection."""
         for collection in collections:
-            if collection.skip_reason and (reason := collection.skip_reason(self.read.properties)):
-                self._skipped.append(Gap(path=(collection.name,), cause=GapCause.UNRETURNED, reason=reason))
-                continue
+            if collection.skip_reason:
+                reason = collection.skip_reason(self.read.properties)
+                if reason:
+                    self._add_unreturned_gap(collection, reason)
+                    continue
             try:
                 self.additions |= {item.difference.path: item for item in self._compare(collection)}
             except ReadError as error:
@@ -119,13 +131,15 @@ class AdditionScan:
     def find_duplicates(self, collections: Sequence[ChildCollection]) -> frozenset[Path]:
         """Return the parent's inline lists that lack no expected element, so differ only by additions."""
         expected = {**self.read.properties, **self._baseline.values}
-        return frozenset(
-            (name,)
-            for collection in collections
-            if (name := collection.inline_list)
-            and isinstance(live := self.read.get(f"live.{name}", []), list)
-            and all(item in live for item in list_or_empty(expected.get(name)))
-        )
+        duplicates: set[Path] = set()
+        for collection in collections:
+            name = collection.inline_list
+            if not name:
+                continue
+            live = self.read.get(f"live.{name}", [])
+            if isinstance(live, list) and all(item in live for item in list_or_empty(expected.get(name))):
+                duplicates.add((name,))
+        return frozenset(duplicates)
 
     def add_gaps(self, resource: ResourceResult) -> ResourceResult:
         """Return the parent's result with the collections that were not compared."""
@@ -133,60 +147,83 @@ class AdditionScan:
         resource = replace(resource, gaps=(*resource.gaps, *self._skipped, *unlisted))
         if not self.failures:
             return resource
-        reasons = (f"{name} not compared: {reason}" for name, reason in self.failures.items())
-        is_refused = resource.cause is NotComparedCause.REFUSED
-        return replace(
-            resource,
-            outcome=Outcome.NOT_COMPARED,
-            cause=resource.cause if is_refused else NotComparedCause.READ_FAILED,
-            reason=" ".join(filter(None, (resource.reason, *reasons))),
-        )
+
+        reasons = [f"{name} not compared: {reason}" for name, reason in self.failures.items()]
+        if resource.reason:
+            reasons.insert(0, resource.reason)
+        cause = NotComparedCause.READ_FAILED
+        if resource.cause is NotComparedCause.REFUSED:
+            cause = NotComparedCause.REFUSED
+        return replace(resource, outcome=Outcome.NOT_COMPARED, cause=cause, reason=" ".join(reasons))
 
     def read_definition(self, collection: ChildCollection, path: Path) -> Any:
         """Return the definition of the child at `path`, whoever declares it, or ABSENT. Raises ReadError."""
-        child = dict(self._assign_paths(collection, self.read.list_children(collection))).get(path)
+        children_by_path = dict(self._assign_paths(collection, self.read.list_children(collection)))
+        child = children_by_path.get(path)
         if child is None:
             return ABSENT
-        details = collection.describe(child, self.read) if collection.describe else {}
-        return _get_definition(collection, {**child, **details})
+        if collection.describe:
+            child = {**child, **collection.describe(child, self.read)}
+        return _get_definition(collection, child)
 
     def _compare(self, collection: ChildCollection) -> Iterator[Addition]:
         listed = self.read.list_children(collection)
-        children = self._exclude_declared(
-            collection, self._exclude_implied(collection, listed), self._context
-        )
+        children = self._exclude_implied(collection, listed)
+        children = self._exclude_declared(collection, children, self._context)
         children = self._exclude_declared(collection, children, DeclarationLookup(self._context))
         undeclared = set(map(id, children))
         self.declared[collection.name] = [
             _get_definition(collection, child) for child in listed if id(child) not in undeclared
         ]
+
         if collection.describe and len(children) > _MAX_DESCRIBED:
             reason = f"the details of only {_MAX_DESCRIBED} of {len(children):,} additions were read"
-            self._skipped.append(Gap(path=(collection.name,), cause=GapCause.UNRETURNED, reason=reason))
+            self._add_unreturned_gap(collection, reason)
         entries = list(self._assign_paths(collection, children))
-        candidates = self._check_candidates(collection, [child for _, child in entries])
+        declarations = self._find_possible_declarations(collection, [child for _, child in entries])
         for index, (path, child) in enumerate(entries):
-            is_skipped = collection.describe and index >= _MAX_DESCRIBED
-            described = None if is_skipped else self._describe(collection, child)
-            difference = Difference(
-                path=path,
-                live=_get_definition(collection, described or child),
-                kind=Kind.ADDITION,
-                severity=self._classify(collection, described or child),
-                is_foreign=candidates[index].answer,
-                hides_values=candidates[index].has_secret,
-            )
-            if (key := (collection.name, collection.identify(child))) in self._owners:
-                owner, answer = self._owners[key]
-                difference = replace(
-                    difference,
-                    is_foreign=answer,
-                    owner_stack=format_stack_name(owner.stack),
-                    hides_values=has_masked(owner.properties),
-                )
-                described = None
-            summary = _get_definition(collection, child) if collection.describe else difference.live
-            yield Addition(collection=collection, difference=difference, child=described, listed=summary)
+            described = None
+            if not collection.describe or index < _MAX_DESCRIBED:
+                described = self._describe(collection, child)
+            yield self._build_addition(collection, path, child, described, declarations[index])
+
+    def _build_addition(
+        self,
+        collection: ChildCollection,
+        path: Path,
+        child: Child,
+        described: Child | None,
+        declaration: _PossibleDeclaration,
+    ) -> Addition:
+        """Describe an undeclared child. `described` also has its details, or is None if they are unread."""
+        difference = Difference(
+            path=path,
+            live=_get_definition(collection, described or child),
+            kind=Kind.ADDITION,
+            severity=self._classify(collection, described or child),
+            is_foreign=declaration.answer,
+            hides_values=declaration.has_secret,
+        )
+        listed = difference.live
+        if collection.describe:
+            listed = _get_definition(collection, child)
+
+        key = (collection.name, collection.identify(child))
+        if key not in self._owners:
+            return Addition(collection=collection, difference=difference, child=described, listed=listed)
+
+        # Another stack declares the child, perhaps with other values. A revert must not remove it.
+        owner, answer = self._owners[key]
+        difference = replace(
+            difference,
+            is_foreign=answer,
+            owner_stack=format_stack_name(owner.stack),
+            hides_values=has_masked(owner.properties),
+        )
+        return Addition(collection=collection, difference=difference, child=None, listed=listed)
+
+    def _add_unreturned_gap(self, collection: ChildCollection, reason: str) -> None:
+        self._skipped.append(Gap(path=(collection.name,), cause=GapCause.UNRETURNED, reason=reason))
 
     def _exclude_implied(self, collection: ChildCollection, children: list[Child]) -> list[Child]:
         implied = [c for c in children if collection.is_implied and collection.is_implied(c, self.read)]
@@ -195,9 +232,8 @@ class AdditionScan:
 
     def _add_implied(self, collection: ChildCollection, children: list[Child], owner: ResourceState) -> None:
         reason = f"AWS creates it for {owner.logical_id}, whose template does not describe it"
-        self._skipped += (
-            Gap(path=path, reason=reason) for path, _ in self._assign_paths(collection, children)
-        )
+        for path, _ in self._assign_paths(collection, children):
+            self._skipped.append(Gap(path=path, reason=reason))
 
     def _exclude_declared(
         self, collection: ChildCollection, children: list[Child], resources: SiblingLookup
@@ -210,11 +246,13 @@ class AdditionScan:
             if owner is None:
                 remaining.append(child)
             elif isinstance(owner, ForeignResource):
-                has_values = any(declaration.values for declaration in collection.declared_by)
-                described = self._describe(collection, child) if has_values else child
+                described: Child | None = child
+                if any(declaration.values for declaration in collection.declared_by):
+                    described = self._describe(collection, child)
                 if described is None:
                     continue  # The collection is reported as not compared.
-                if (answer := check_child(collection, described, owner, self._context)).is_yes:
+                answer = check_child(collection, described, owner, self._context)
+                if answer.is_yes:
                     self.foreign.append(self._build_foreign(collection, child, owner))
                 else:
                     self._owners[collection.name, collection.identify(child)] = owner, answer
@@ -223,7 +261,9 @@ class AdditionScan:
                 self._add_implied(collection, [child], owner)
         return remaining
 
-    def _check_candidates(self, collection: ChildCollection, children: Sequence[Child]) -> list[_Candidate]:
+    def _find_possible_declarations(
+        self, collection: ChildCollection, children: Sequence[Child]
+    ) -> list[_PossibleDeclaration]:
         """Check the stacks that are unreadable, and the resources that are hidden, failed or unfinished."""
         if not children:
             return []
@@ -231,20 +271,30 @@ class AdditionScan:
         parent = self.read.record
         region = self.read.region
         types = [declaration.resource_type for declaration in collection.declared_by]
-        others = list(iter_declarations(context, *types, *([SDK_CALL_TYPE] if collection.created_by else ())))
+        if collection.created_by:
+            others = list(iter_declarations(context, *types, SDK_CALL_TYPE))
+        else:
+            others = list(iter_declarations(context, *types))
+
+        # An unread stack, or a resource that is being removed, may explain any child.
         removed = [other.is_deployed for other in others if is_being_removed(other)]
-        found = [_Candidate(combine_any([*removed, context.other_stacks.check_unread(*types)]))] * len(
-            children
-        )
+        common_answer = combine_any([*removed, context.other_stacks.check_unread(*types)])
+        found = [_PossibleDeclaration(common_answer) for _ in children]
+
+        # The other resources explain only the children that they may match.
         for is_deployed in dict.fromkeys(other.is_deployed for other in others):
             matcher = ChildMatcher(collection, parent, DeclarationLookup(context, is_deployed), region)
-            answer = is_deployed if is_deployed.is_unknown else HIDDEN_DECLARATION
-            owners = matcher.find_declarations(children) if is_deployed.is_unknown else ()
+            answer = HIDDEN_DECLARATION
+            owners = {}
+            if is_deployed.is_unknown:
+                answer = is_deployed
+                owners = dict(enumerate(matcher.find_declarations(children)))
             for index, is_uncertain in enumerate(matcher.find_uncertain(children)):
-                owner = owners[index] if owners else None
+                owner = owners.get(index)
                 if owner or is_uncertain:
-                    has_secret = found[index].has_secret or bool(owner and has_masked(owner.properties))
-                    found[index] = _Candidate(combine_any([found[index].answer, answer]), has_secret)
+                    earlier = found[index]
+                    has_secret = earlier.has_secret or bool(owner and has_masked(owner.properties))
+                    found[index] = _PossibleDeclaration(combine_any([earlier.answer, answer]), has_secret)
         return found
 
     def _build_foreign(self, collection: ChildCollection, child: Child, owner: ForeignResource) -> Difference:
@@ -267,8 +317,12 @@ class AdditionScan:
         for child in sorted(children, key=lambda child: (collection.identify(child), repr(child))):
             identity = self._baseline.redactor.redact_text(collection.identify(child))
             seen[identity] += 1
-            suffix = f"~{seen[identity]}" if seen[identity] > 1 else ""
-            yield ((collection.name, identity + suffix) if identity else (collection.name,)), child
+            if not identity:
+                yield (collection.name,), child
+            elif seen[identity] == 1:
+                yield (collection.name, identity), child
+            else:
+                yield (collection.name, f"{identity}~{seen[identity]}"), child
 
     def _describe(self, collection: ChildCollection, child: Child) -> Child | None:
         """Return the child with its details, or record the failure and return None."""

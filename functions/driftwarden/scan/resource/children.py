@@ -29,16 +29,18 @@ def scan_children(
         if collection.unless_reported not in reported and (collection.name,) not in skipped
     ]
     children.run(collections)
+
+    # A list such as a role's `Policies` can show the same edit as the additions do.
     duplicates = children.find_duplicates(parent_type.children)
     keeps_duplicates = keeps_lists and (children.failures or children.additions)
-    differences = [
-        item
-        for item in result.differences
-        if item.path not in duplicates
-        or (keeps_duplicates and item.kind is Kind.MODIFIED and not item.suppression)
-    ]
+    differences = []
+    for item in result.differences:
+        is_reported_change = item.kind is Kind.MODIFIED and not item.suppression
+        if item.path not in duplicates or (keeps_duplicates and is_reported_change):
+            differences.append(item)
     differences += (addition.difference for addition in children.additions.values())
     differences += children.foreign
+
     if children.failures:
         duplicates = frozenset()  # The list may have an addition that was not listed.
     return replace(

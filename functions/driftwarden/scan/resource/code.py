@@ -28,7 +28,7 @@ from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, hash_
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.definitions import is_missing_object
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
 from driftwarden.secrets.digests import digest_declaration
 
 CODE_HASH: Final = "CodeSha256"
@@ -87,11 +87,9 @@ def verify_code(
 
 
 def _needs_check(result: ResourceScanResult) -> bool:
-    if (
-        result.record.resource_type != "AWS::Lambda::Function"
-        or result.code_hash is None
-        or result.code_check
-    ):
+    if result.record.resource_type != "AWS::Lambda::Function":
+        return False
+    if result.code_hash is None or result.code_check:  # The read failed, or the code is already checked.
         return False
     code = result.record.properties.get("Code")
     return isinstance(code, Mapping) and ("ZipFile" in code or code.keys() >= {"S3Bucket", "S3Key"})
@@ -99,37 +97,43 @@ def _needs_check(result: ResourceScanResult) -> bool:
 
 def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
     """Return whether a function's code or configuration changed after its deployment."""
-    modified = result.read_context and result.read_context.get("main.LastModified", "")
-    deployed = result.record.deployed_at or (
-        origin.last_modified and datetime.fromisoformat(origin.last_modified)
-    )
-    return bool(modified and deployed and datetime.fromisoformat(modified) > deployed + _DEPLOYMENT_MARGIN)
+    if result.read_context is None:
+        return False
+    modified_at = result.read_context.get("main.LastModified", "")
+    deployed_at = get_deploy_time(result.record, origin)
+    if not (modified_at and deployed_at):
+        return False
+    return datetime.fromisoformat(modified_at) > deployed_at + _DEPLOYMENT_MARGIN
 
 
 def _update_check(
     access: ReadAccess, result: ResourceScanResult, check: CodeCheck, deadline: float
 ) -> CodeCheck:
+    """Return the check with the live and the expected hash. Download the code only if `check` cannot tell."""
     record = result.record
     code = result.record.properties["Code"]
     get_function = cache(
         partial(access.request, "lambda", "GetFunction", {"FunctionName": record.physical_id}, access.region)
     )
     live = result.code_hash or get_function()["Configuration"][CODE_HASH]
+
     is_outdated = check.files_digest and check.skipped_files is None and live == check.expected_hash
     is_known = live in (check.live_hash, check.expected_hash) and not is_outdated
     if is_known or (check.expected_hash and "ZipFile" not in code):
         return check.model_copy(update={"live_hash": live})
+
     if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE, record.no_echo_leaves):
         raise ValueUnavailable("its declaration contains a reference or an unknown value")
     if time.monotonic() > deadline:
         raise ValueUnavailable("the time for downloads ran out", fixable=True)
     if "ZipFile" in code:
         return _check_inline(access, check, str(code["ZipFile"]), get_function())
+
     expected, written_at = hash_asset(access, code)
-    if expected != live and written_at > datetime.fromisoformat(
-        get_function()["Configuration"]["LastModified"]
-    ):
-        raise ValueUnavailable("the asset was overwritten after the function was last updated")
+    if expected != live:
+        updated_at = datetime.fromisoformat(get_function()["Configuration"]["LastModified"])
+        if written_at > updated_at:
+            raise ValueUnavailable("the asset was overwritten after the function was last updated")
     return check.model_copy(update={"live_hash": live, "expected_hash": expected})
 
 
@@ -138,11 +142,17 @@ def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Map
     live = function["Configuration"][CODE_HASH]
     match = None
     if function["Configuration"]["CodeSize"] <= MAX_INLINE_BYTES:
-        if not (url := function.get("Code", {}).get("Location", "")).startswith("http"):
+        url = function.get("Code", {}).get("Location", "")
+        if not url.startswith("http"):
             raise ValueUnavailable("Lambda returned no link to the package")
         match = match_inline_code(download_package(access, url, live), text)
-    if match and check.files_digest in ("", match[0]):
-        update = {"expected_hash": live, "files_digest": match[0], "skipped_files": match[1][:_MAX_SKIPPED]}
+
+    if match and check.files_digest in ("", match.files_digest):
+        update = {
+            "expected_hash": live,
+            "files_digest": match.files_digest,
+            "skipped_files": match.skipped_files[:_MAX_SKIPPED],
+        }
         check = check.model_copy(update=update)
     return check.model_copy(update={"live_hash": live})
 
@@ -157,8 +167,10 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
                 path=path, expected=expected, live=check.live_hash, source=Source.TEMPLATE, revertible=False
             )
         )
+
     skipped = [Gap(path=(*_CODE, name), reason=_SKIPPED_REASON) for name in check.skipped_files or ()]
     result = replace(_replace_gaps(result, skipped), differences=tuple(differences), code_check=check)
+
     others = (item for item in result.decisions if not overlaps(item.path, (_CODE, path)))
     checked = (Decision(item, Verdict.EXPLAINED, _RULE) for item in (_CODE, path))
     return replace(result, decisions=(*others, *checked))
@@ -179,8 +191,9 @@ def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_
         return Gap(path=_CODE, reason=reason, fixable=_can_retry(error))
     bucket = record.properties["Code"]["S3Bucket"]
     advice = f"allow s3:GetObject on {bucket}; {format_config_advice('asset_buckets', [bucket])}"
-    reason += f"; {_MODIFIED_REASON if is_watched and check.was_modified else ''}{advice}"
-    return Gap(path=_CODE, reason=reason, fixable=check.was_modified or not is_watched)
+    if is_watched and check.was_modified:
+        advice = _MODIFIED_REASON + advice
+    return Gap(path=_CODE, reason=f"{reason}; {advice}", fixable=check.was_modified or not is_watched)
 
 
 def _is_denied_asset(error: Exception) -> bool:

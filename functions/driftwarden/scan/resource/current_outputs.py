@@ -55,9 +55,11 @@ def confirm_outputs(
     outputs = record.current_outputs
     if outputs is None:
         return record
+
     candidates = {_truncate_at_list(path) for path in outputs.paths}
     assumed = _insert_outputs(record, outputs, candidates)
     differences = find_differences(assumed, resolve(assumed).values, live, context)
+
     # An added element or field contradicts no output.
     rejected = [item.path for item in differences if item.expected is not ABSENT]
     rejected += (path for path in outputs.paths if not _was_read(record, outputs, path, live))

@@ -1,4 +1,8 @@
-"""Replace the properties that define other values indirectly with those values (see `Expansion`)."""
+"""Replace the properties that define other values indirectly with those values (see `Expansion`).
+
+For example, a state machine's `DefinitionS3Location` names an S3 object. AWS returns only the definition, so
+the scan downloads the object, and compares as if the template had contained its text.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +40,14 @@ def expand_record(
         download: None if AWS cannot be called. The result then has no children, because they need reads.
     """
     spec = get_declaration(record.resource_type)
+    if spec is None:
+        return record, ()
+
     gaps = []
-    for expansion in spec.expansions if spec else ():
-        if source := next((name for name in expansion.sources if record.properties.get(name)), ""):
-            expander = _Expander(expansion, source, record, context, download)
+    for expansion in spec.expansions:
+        declared_sources = [name for name in expansion.sources if record.properties.get(name)]
+        if declared_sources:
+            expander = _Expander(expansion, declared_sources[0], record, context, download)
             record = expander.run()
             gaps += expander.gaps
     return record, tuple(gaps)
@@ -83,7 +91,11 @@ class _Expander:
         from driftwarden.state.template.parser import parse_document
 
         is_inline = self.source not in self._expansion.s3_sources
-        value = self.record.properties[self.source] if is_inline else self.read_text()
+        if is_inline:
+            value = self.record.properties[self.source]
+        else:
+            value = self.read_text()
+
         try:
             document = parse_document(value)
         except StateError as error:
@@ -97,38 +109,51 @@ class _Expander:
     def run(self) -> ResourceState:
         """Return the record with the defined values in place of the inputs."""
         record = self.record
-        expansion = self._expansion
         values = self._expand()
-        values = {k: v for k, v in values.items() if self._download or k not in expansion.children}
-        replaced = {*expansion.inputs, *values}
-        # A capture cannot overrule the definition, because it has no children or may contain an edit.
-        children = {name: values[name] for name in expansion.children if name in values}
-        captured = {k: v for k, v in (record.observed or {}).items() if k not in expansion.children}
+        if self._download is None:
+            values = {name: value for name, value in values.items() if name not in self._expansion.children}
+
         texts = {path: leaf for path, leaf in iter_leaves(values) if isinstance(leaf, str)}
         unknown = [self._explain(path, text) for path, text in texts.items() if has_unknown(text)]
-        self.gaps += (Gap(path=value.path, reason=value.reason) for value in unknown)
-        return replace(
+        masked = [path for path, text in texts.items() if text == MASK]
+        for value in unknown:
+            self.add_gap(value.path, value.reason)
+
+        replaced = {*self._expansion.inputs, *values}
+        kept_properties = {name: value for name, value in record.properties.items() if name not in replaced}
+        kept_unknown = [value for value in record.unknown_values if value.path[0] not in replaced]
+        kept_masked = [path for path in record.no_echo_leaves if path[0] not in replaced]
+        expanded = replace(
             record,
-            properties={k: v for k, v in record.properties.items() if k not in replaced} | values,
-            observed=None if record.observed is None else captured | children,
-            template_paths=(
-                *record.template_paths,
-                *((name,) for name in children if record.observed is not None),
-            ),
-            unknown_values=(*(v for v in record.unknown_values if v.path[0] not in replaced), *unknown),
-            no_echo_leaves=(
-                *(path for path in record.no_echo_leaves if path[0] not in replaced),
-                *(path for path, text in texts.items() if text == MASK),
-            ),
+            properties={**kept_properties, **values},
+            unknown_values=(*kept_unknown, *unknown),
+            no_echo_leaves=(*kept_masked, *masked),
+        )
+        return self._replace_captured_children(expanded, values)
+
+    def _replace_captured_children(self, record: ResourceState, values: Properties) -> ResourceState:
+        """Put the defined children in cdkd's capture, which has no children or may contain an edit."""
+        if record.observed is None:
+            return record
+        names = self._expansion.children
+        children = {name: values[name] for name in names if name in values}
+        captured = {name: value for name, value in record.observed.items() if name not in names}
+        child_paths = [(name,) for name in children]
+        return replace(
+            record, observed=captured | children, template_paths=(*record.template_paths, *child_paths)
         )
 
     def _expand(self) -> Properties:
+        """Return the defined values. If the source is unavailable, record gaps and return unknown values."""
         expansion = self._expansion
         try:
             return expansion.expand(self)
         except ValueUnavailable as error:
-            reason = "; ".join((str(error), *(value.reason for value in self._unknown[:1])))
+            reason = str(error)
+            if self._unknown:
+                reason += f"; {self._unknown[0].reason}"
             is_fixable = error.fixable or any(value.fixable for value in self._unknown)
+
         self.gaps = [Gap(path=(self.source,), reason=reason, fixable=is_fixable)]
         cause = f"it depends on {self.source}"
         for name in (*expansion.children, *expansion.collections):
@@ -140,7 +165,7 @@ class _Expander:
         """Return the template's unknown value that `text` comes from, or else the reason in its token."""
         token = text[text.index(UNKNOWN_PREFIX) :].partition("}}")[0]
         for value in self.record.unknown_values:
-            if f"{token}}}}}" in str(get_nested_value(self.record.properties, value.path)):
+            if token + "}}" in str(get_nested_value(self.record.properties, value.path)):
                 return replace(value, path=path)
         return UnknownValue(path=path, reason=token.removeprefix(UNKNOWN_PREFIX), may_be_list=True)
 

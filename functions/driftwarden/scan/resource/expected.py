@@ -94,6 +94,8 @@ class ExpectedStateBuilder:
         captured = ExpectedState(record=record, baseline=baseline)
         if record.observed is None:
             return self._complete_template(captured)
+
+        # 1. Find where the capture contradicts the template, or contains attachments that nothing declares.
         declared = self.resolve(replace(record, observed=None)).values
         template = align_template(record, declared, baseline.values)
         comparable = drop_uncaptured_fields(record, template, baseline.values, self.live)
@@ -103,14 +105,19 @@ class ExpectedStateBuilder:
         attachments = {path: value for path, value in attached if not overlaps(path, self.accepted)}
         if not (paths or attachments):
             return captured
+
+        # 2. Keep the contradictions at which the live value differs from the capture or from the template.
         drift = self._compare(captured)
         differing = [item.path for item in drift if item.kind is Kind.MODIFIED]
         differing += find_contradictions(record, template, self.live, self.context)
         paths = [path for path in paths if overlaps(path, differing)]
+
+        # 3. Correct the capture at those paths.
         for path, value in attachments.items():
             record = replace(record, observed=replace_value(record.baseline, path, value))
         expected = self._expect(_substitute(record, paths))
-        return replace(expected, unchanged=dict(self._find_unchanged(expected, drift, [*attachments])))
+        unchanged = dict(self._find_unchanged(expected, drift, list(attachments)))
+        return replace(expected, unchanged=unchanged)
 
     def _complete_template(self, declared: ExpectedState) -> ExpectedState:
         """Add what was deployed although the template does not show it: non-ASCII text and stack tags."""
@@ -129,11 +136,18 @@ class ExpectedStateBuilder:
         """Yield the differences that `drift`, the comparison with the capture, does not show."""
         for difference in self._compare(expected):
             path = difference.path
-            if not overlaps(path, (item.path for item in drift)):
-                yield path, Kind.UNDECLARED if overlaps(path, attachments) else Kind.TEMPLATE_MISMATCH
+            if overlaps(path, (item.path for item in drift)):
+                continue
+            if overlaps(path, attachments):
+                yield path, Kind.UNDECLARED
+            else:
+                yield path, Kind.TEMPLATE_MISMATCH
 
     def _locate(self, record: ResourceState, paths: list[Path]) -> list[Path]:
-        template = align_template(record, record.properties, record.baseline) if paths else {}
+        """Shorten the paths to ones that exist in the template and the capture, and keep the outermost."""
+        if not paths:
+            return []
+        template = align_template(record, record.properties, record.baseline)
         located = dict.fromkeys(locate_in_both(path, template, record.baseline) for path in paths)
         return [path for path in located if not is_within(path[:-1], located)]
 
@@ -151,8 +165,11 @@ def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
     for path in paths:
         prop = get_property(record.resource_type, path)
         value = get_value(template, path)
-        if prop.declared_kind is ComparisonKind.ATTRIBUTES and (declared := index_elements(prop, value)):
-            # Only the capture has the attributes that the template omits.
-            value = list(((index_elements(prop, get_value(observed, path)) or {}) | declared).values())
+        if prop.declared_kind is ComparisonKind.ATTRIBUTES:
+            declared = index_elements(prop, value)
+            if declared:
+                # Only the capture has the attributes that the template omits.
+                captured = index_elements(prop, get_value(observed, path)) or {}
+                value = list((captured | declared).values())
         observed = replace_value(observed, path, value)
     return replace(record, observed=observed, template_paths=(*record.template_paths, *paths))

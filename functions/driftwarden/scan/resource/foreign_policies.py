@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -31,8 +31,11 @@ def check_foreign_policies(
     checked = []
     gaps = []
     for item in differences:
+        if not _is_foreign_policy(item):
+            checked.append(item)
+            continue
         try:
-            checked.append(_check_document(item, access, context) if _is_foreign_policy(item) else item)
+            checked.append(_check_document(item, access, context))
         except (BotoCoreError, ClientError) as error:
             reason = (
                 f"the document of another stack's policy was not read ({format_aws_error(error)}); "
@@ -52,13 +55,12 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
     owners = (other for other in context.other_stacks.find_by_type(_TYPE) if other.physical_id == item.live)
     if (owner := next(owners, None)) is None:
         return item
-    request = {"PolicyArn": owner.physical_id}
-    request["VersionId"] = access.request("iam", "GetPolicy", request, access.region)["Policy"][
-        "DefaultVersionId"
-    ]
-    document = access.request("iam", "GetPolicyVersion", request, access.region)["PolicyVersion"]["Document"]
-    if (answer := check_policy(owner, document, context)).is_yes:
+
+    document = _read_document(access, owner.physical_id)
+    answer = check_policy(owner, document, context)
+    if answer.is_yes:
         return item
+
     # Imported lazily because most scans find no drift.
     from driftwarden.compare.severity.classify import classify_change
 
@@ -72,3 +74,9 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
         owner_stack=format_stack_name(owner.stack),
         severity=classify_change(edit, _TYPE),
     )
+
+
+def _read_document(access: ReadAccess, arn: str) -> Any:
+    policy = access.request("iam", "GetPolicy", {"PolicyArn": arn}, access.region)["Policy"]
+    request = {"PolicyArn": arn, "VersionId": policy["DefaultVersionId"]}
+    return access.request("iam", "GetPolicyVersion", request, access.region)["PolicyVersion"]["Document"]

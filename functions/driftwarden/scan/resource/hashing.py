@@ -1,4 +1,12 @@
-"""Replaces secret and long snapshot values with hashes."""
+"""Replaces secret and long snapshot values with hashes.
+
+A stored value has one of four forms:
+
+- The value itself, if it is short and a report would show it.
+- `sha256:...` for a long value.
+- `sealed:hmac-sha256:...`, a keyed hash, for a secret.
+- The mask, for an unknown value, or for a secret if there is no key. It matches any live value.
+"""
 
 from __future__ import annotations
 
@@ -30,9 +38,14 @@ _HASH_PREFIX: Final = "sha256:"
 
 def create_hasher(get_key: Callable[[], bytes | None]) -> SecretHasher:
     """Return an HMAC-SHA256 hasher. The key prevents offline guessing of the secrets."""
-    return lambda value: (
-        _HMAC_PREFIX + hmac.new(key, value, "sha256").hexdigest() if (key := get_key()) else None
-    )
+
+    def hash_secret(value: bytes) -> str | None:
+        key = get_key()
+        if not key:
+            return None
+        return _HMAC_PREFIX + hmac.new(key, value, "sha256").hexdigest()
+
+    return hash_secret
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +72,8 @@ class ValueEncoder:
 
     def encode_difference(self, item: Difference) -> Difference:
         """Return a difference with its values in the stored form. It keeps the real live value for rating."""
-        expected, live = (self.encode_value(item.path, side) for side in (item.expected, item.live))
+        expected = self.encode_value(item.path, item.expected)
+        live = self.encode_value(item.path, item.live)
         unhashed = replace(item, expected=to_display_value(expected), parent=None)
         return replace(item, expected=expected, live=live, parent=None, unhashed=unhashed)
 
@@ -76,16 +90,15 @@ class ValueEncoder:
 
     def digest(self, path: Path, value: Any) -> str:
         """Return a digest of a value without its secrets."""
-        masked = to_json_value(
-            mask_value(path, None if value is ABSENT else value, self.baseline, self.record)
-        )
+        if value is ABSENT:
+            value = None
+        masked = to_json_value(mask_value(path, value, self.baseline, self.record))
         return digest_value(strip_fingerprints(json.dumps(masked, sort_keys=True)))
 
     def is_secret(self, path: Path, value: Any) -> bool:
         """Return whether a report would mask any part of a live value."""
-        return bool(
-            to_json_value(mask_value(path, value, self.baseline, self.record)) != to_json_value(value)
-        )
+        masked = mask_value(path, value, self.baseline, self.record)
+        return bool(to_json_value(masked) != to_json_value(value))
 
     def hash(self, value: Any, *, is_secret: bool) -> str | None:
         """Return the hash of a value, or None for a secret if there is no key."""
@@ -100,18 +113,26 @@ class ValueEncoder:
         return self.hash(value, is_secret=is_keyed(stored)) in (None, stored)
 
     def _encode(self, value: Any, masked: Any) -> Any:
+        """Hash the smallest parts of `value` that differ from `masked`, its form in a report."""
         if value is UNKNOWN or value == MASK:
             return MASK
         if isinstance(value, Mapping) and isinstance(masked, Mapping) and value.keys() == masked.keys():
             return {name: self._encode(item, masked[name]) for name, item in value.items()}
+
         text = dumps(value)
         is_secret = to_json_value(value) != to_json_value(masked) or MASK.encode() in text
         if len(text) <= MAX_VALUE_BYTES:
             if is_keyed(value) or not is_secret:
-                return map_leaves(value, lambda leaf: MASK if leaf is UNKNOWN else to_json_value(leaf))
+                return map_leaves(value, _encode_plain_leaf)
             if isinstance(value, list) and isinstance(masked, list) and len(value) == len(masked):
                 return list(map(self._encode, value, masked))
         return self.hash(value, is_secret=is_secret) or MASK
+
+
+def _encode_plain_leaf(leaf: Any) -> Any:
+    if leaf is UNKNOWN:
+        return MASK
+    return to_json_value(leaf)
 
 
 def is_keyed(value: Any) -> bool:
@@ -126,4 +147,10 @@ def is_hashed(value: Any) -> bool:
 
 def to_display_value(value: Any) -> Any:
     """Replace the secret hashes in a stored value with the mask, for use in a report."""
-    return map_leaves(value, lambda leaf: MASK if is_keyed(leaf) else leaf)
+    return map_leaves(value, _mask_keyed_hash)
+
+
+def _mask_keyed_hash(leaf: Any) -> Any:
+    if is_keyed(leaf):
+        return MASK
+    return leaf

@@ -46,15 +46,19 @@ def scan_resources(
     Returns:
         The results of each scanner, in order.
     """
+    if not scanners:
+        return []
+
     contexts: list[tuple[ReadContext, PrefetchedResponses]] = []
-    owners: list[int] = []
+    stack_numbers: list[int] = []
     for number, scanner in enumerate(scanners):
         for record in select_resources(scanner.state, only):
             contexts.append((create_read_context(record, scanner.access, scanner.state.records), {}))
-            owners.append(number)
+            stack_numbers.append(number)
+
     batches = _create_batch_jobs(contexts)
     jobs_by_stack: list[list[ReadJob[T]]] = [[] for _ in scanners]
-    for number, (context, prefetched) in zip(owners, contexts, strict=True):
+    for number, (context, prefetched) in zip(stack_numbers, contexts, strict=True):
         job = ReadJob(
             service=context.spec.service,
             region=context.region,
@@ -64,8 +68,6 @@ def scan_resources(
             priority=number,
         )
         jobs_by_stack[number].append(job)
-    if not scanners:
-        return []
     return _run_jobs(scanners[0].access.scheduler, jobs_by_stack, progress, on_stack_read)
 
 

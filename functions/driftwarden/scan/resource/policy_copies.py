@@ -1,4 +1,8 @@
-"""Combine and separate the scan results for the copies of a policy that has several targets."""
+"""Combine and separate the scan results for the copies of a policy that has several targets.
+
+An `AWS::IAM::Policy` with two roles becomes an inline policy in each. Each role is a target, and its inline
+policy is a copy. Someone can edit one copy alone, so each is compared separately.
+"""
 
 from __future__ import annotations
 

@@ -33,11 +33,15 @@ class DifferenceRater:
     def rate(self, result: ResourceScanResult, difference: Difference) -> Severity:
         """Return the severity of a difference in a scanned resource."""
         record = result.record
-        baseline = result.resolved_baseline
-        declared = baseline.values if baseline else record.properties
-        live = result.live or {}
+        declared = dict(record.properties)
+        if result.resolved_baseline:
+            declared = dict(result.resolved_baseline.values)
+
         # A rule is rated as a whole: a secret address range decides what its changed port means.
-        declared = {key: live.get(key, item) if item is UNKNOWN else item for key, item in declared.items()}
+        for name, live_value in (result.live or {}).items():
+            if declared.get(name) is UNKNOWN:
+                declared[name] = live_value
+
         rated = difference.unhashed or difference
         return self.classifier.classify(rated, record.resource_type, declared, result.differences)
 
@@ -53,7 +57,9 @@ class DifferenceRater:
         from driftwarden.compare.severity.classify import StackClassifier
 
         scanner = self._scanner
-        account = self._scanner.context.account_id
-        trusted = {account, *scanner.trusted_accounts} if account else ()
+        account = scanner.context.account_id
+        trusted: set[str] = set()
+        if account:
+            trusted = {account, *scanner.trusted_accounts}
         list_members = cache(partial(scanner.list_members, account or ""))
         return StackClassifier(scanner.state.records, trusted, list_members)

@@ -113,15 +113,18 @@ class ResourceScanResult:
         path = difference.path
         if not path:
             return find_recreation(resource_type) is not None
+
         prop = get_property(resource_type, path)
         is_setting = path[0] in prop.rules.schema.root.properties and not prop.read_only
         if not is_setting or path not in (change.path for change in self.snapshot_changes):
             return False
+
+        # A compromised scanner could forge a snapshot, so a revert takes no free text from it.
         known = [prop.get_default(resource=self.live), difference.live, "", "true", "false"]
-        texts = {*iter_strings(difference.expected)} - {*iter_strings(known)}
-        return not is_hashed(difference.expected) and all(
-            text.isdigit() or prop.shape.has_enum_value(text, difference.expected) for text in texts
-        )
+        texts = set(iter_strings(difference.expected)) - set(iter_strings(known))
+        if is_hashed(difference.expected):
+            return False
+        return all(text.isdigit() or prop.shape.has_enum_value(text, difference.expected) for text in texts)
 
     def mask_path(self, difference: Difference) -> RedactedPath:
         """Return the path of a difference without secrets."""
@@ -139,11 +142,17 @@ def build_uncompared_result(
     record: ResourceState, why: Outcome | NotComparedCause, reason: str = ""
 ) -> ResourceScanResult:
     """Return the result for a resource whose properties were not compared. A cause means NOT_COMPARED."""
+    if isinstance(why, Outcome):
+        outcome = why
+        cause = None
+    else:
+        outcome = Outcome.NOT_COMPARED
+        cause = why
     resource = ResourceResult(
         logical_id=record.logical_id,
         resource_type=record.resource_type,
-        outcome=why if isinstance(why, Outcome) else Outcome.NOT_COMPARED,
-        cause=why if isinstance(why, NotComparedCause) else None,
+        outcome=outcome,
+        cause=cause,
         reason=reason,
     )
     return ResourceScanResult(record=record, resource=resource)

@@ -40,8 +40,13 @@ def rate_rotated_copies(
         return differences
     if not (earlier := resolver.find_earlier_versions(expected.record, state, texts)):
         return differences
+
     baseline = resolve_baseline(expected.record, state, resolver, overrides=earlier)
     remaining = [item.path for item in replace(expected, baseline=baseline).compare(live, context)]
-    return [
-        item if overlaps(item.path, remaining) else replace(item, severity=_ROTATED) for item in differences
-    ]
+    rated = []
+    for item in differences:
+        if overlaps(item.path, remaining):
+            rated.append(item)
+        else:
+            rated.append(replace(item, severity=_ROTATED))
+    return rated

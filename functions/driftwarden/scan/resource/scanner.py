@@ -24,6 +24,7 @@ from driftwarden.core.model import (
     ReadFailure,
     ResourceState,
     StackState,
+    StateOrigin,
     UnsupportedResource,
 )
 from driftwarden.core.policy_copies import DOCUMENT
@@ -85,12 +86,12 @@ class ResourceScanner:
     definitions: dict[str, str] = field(default_factory=dict, repr=False)
 
     def expand(self, record: ResourceState) -> tuple[ResourceState, tuple[Gap, ...]]:
-        """Apply `expand_record`. cdkd records no time per resource, so that of its state is used."""
+        """Apply `expand_record`, and download each definition from S3 only once."""
 
         def download(location: Mapping[str, str]) -> str:
-            saved_at = self.state.origin.last_modified
-            deployed_at = record.deployed_at or (datetime.fromisoformat(saved_at) if saved_at else None)
-            if (key := repr((location, deployed_at))) not in self.definitions:
+            deployed_at = get_deploy_time(record, self.state.origin)
+            key = repr((location, deployed_at))
+            if key not in self.definitions:
                 self.definitions[key] = download_definition(self.access, location, deployed_at)
             return self.definitions[key]
 
@@ -122,9 +123,7 @@ class ResourceScanner:
             expanded, gaps = self.expand(record)
             result = self._scan(expanded, prefetched)
             if gaps and result.live is not None:
-                ordered = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
-                found = {gap.path: gap for gap in ordered}
-                result = replace(result, resource=replace(result.resource, gaps=tuple(found.values())))
+                result = _merge_gaps(result, gaps)
             result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             result = describe_internal_error(record, error)
@@ -137,14 +136,18 @@ class ResourceScanner:
         resolved = resolve_baseline(record, self.state, self.resolver, live={})
         if error := record.id_error:
             reason = f"the resource cannot be located: {error.reason}"
-            cause = NotComparedCause.READ_FAILED if error.fixable else error.cause
-            return build_uncompared_result(record, cause, reason)
+            if error.fixable:
+                return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason)
+            return build_uncompared_result(record, error.cause, reason)
         if record.resource_type == NESTED_STACK_TYPE:
             return build_uncompared_result(record, Outcome.SKIPPED, "a nested stack has its own report")
+
         read_context = create_read_context(record, self.access, self.state.records, resolved.template_values)
         read_context.allows_partial_read = self.allows_partial_reads
         if prefetched is None:
             return self._read_and_compare(record, resolved, read_context)
+
+        # A batch response may only confirm that nothing changed. Otherwise, read the resource directly.
         read_context.prefetch_cache = PrefetchCache(prefetched)
         result = self._read_and_compare(record, resolved, read_context)
         used_prefetch = read_context.prefetch_cache.used
@@ -161,6 +164,7 @@ class ResourceScanner:
             return result
         if result.read_context is None or result.live is None or result.resolved_baseline is None:
             return result
+
         listings = self.account_listings if batched else None
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
         children = AdditionScan(read, result.resolved_baseline, self.context)
@@ -200,6 +204,7 @@ class ResourceScanner:
         """Compare each copy of a policy that has several targets."""
         if not documents or result.live is None:
             return result
+
         # cdkd captures one document. An accepted edit in it is not expected of the other copies.
         scanner = replace(self, accepted_captures={})
         copies = {}
@@ -213,6 +218,8 @@ class ResourceScanner:
     def _build_result(
         self, record: ResourceState, resolved: ResolvedBaseline, live: Properties, read_context: ReadContext
     ) -> ResourceScanResult:
+        """Compare the live properties of a resource that was read."""
+        # 1. Decide which values to expect. Some of them depend on what the read returned.
         resolve = partial(resolve_baseline, state=self.state, resolver=self.resolver, live=live)
         if resolved.is_provisional:
             resolved = resolve(record)
@@ -227,7 +234,11 @@ class ResourceScanner:
         accepted = self.accepted_captures.get(record.logical_id, ())
         builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
         expected = builder.build(record, resolved)
-        decisions: list[Decision] | None = [] if self.records_decisions else None
+
+        # 2. Compare. Do it again if a field differs only because botocore cannot read it.
+        decisions: list[Decision] | None = None
+        if self.records_decisions:
+            decisions = []
         resolved = expected.baseline
         differences = expected.compare(live, self.context, decisions)
         modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
@@ -238,6 +249,8 @@ class ResourceScanner:
         differences = rate_rotated_copies(
             differences, expected, live, state=self.state, resolver=self.resolver, context=self.context
         )
+
+        # 3. List what was not compared.
         unread: list[Gap] = []
         if self.policy.strict:
             differences, unread = check_foreign_policies(differences, self.access, self.context)
@@ -246,21 +259,7 @@ class ResourceScanner:
         unread += [gap for gap in dropped if not is_within(gap.path, (other.path for other in unread))]
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
-        denied = list_denied_gaps(live, read_context)
-        cause = NotComparedCause.REFUSED if denied else resolved.cause
-        editable = filter(partial(is_editable, record.resource_type), resolved.masked)
-        masked = (Gap(path=path, cause=GapCause.MASKED) for path in editable)
-        resource = ResourceResult(
-            logical_id=record.logical_id,
-            resource_type=record.resource_type,
-            outcome=Outcome.CLEAN if cause is None else Outcome.NOT_COMPARED,
-            cause=cause,
-            reason="; ".join(filter(None, (resolved.reason, *(gap.reason for gap in denied)))),
-            references_unresolved=resolved.cause is not None,
-            withheld_paths=list_withheld_paths(live, read_context),
-            unknown_paths=resolved.list_unknown_paths(),
-            gaps=(*masked, *resolved.gaps, *denied, *unread),
-        )
+        resource = _summarize_coverage(record, resolved, live, read_context, unread)
         return ResourceScanResult(
             record=expected.record,
             resource=resource,
@@ -272,6 +271,60 @@ class ResourceScanner:
             decisions=tuple(decisions or ()),
             code_hash=read_context.get("main.CodeSha256", ""),
         )
+
+
+def get_deploy_time(record: ResourceState, origin: StateOrigin) -> datetime | None:
+    """Return when a resource was last deployed. cdkd records only the time of its whole state."""
+    if record.deployed_at:
+        return record.deployed_at
+    if origin.last_modified:
+        return datetime.fromisoformat(origin.last_modified)
+    return None
+
+
+def _merge_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+    """Add gaps to a result. Of two gaps at one path, keep the fixable one."""
+    fixable_last = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
+    by_path = {gap.path: gap for gap in fixable_last}
+    return replace(result, resource=replace(result.resource, gaps=tuple(by_path.values())))
+
+
+def _summarize_coverage(
+    record: ResourceState,
+    resolved: ResolvedBaseline,
+    live: Properties,
+    read_context: ReadContext,
+    unread: Sequence[Gap],
+) -> ResourceResult:
+    """Return a resource's gaps, and its outcome before the differences are evaluated."""
+    denied = list_denied_gaps(live, read_context)
+    masked = [
+        Gap(path=path, cause=GapCause.MASKED)
+        for path in resolved.masked
+        if is_editable(record.resource_type, path)
+    ]
+
+    cause = resolved.cause
+    if denied:
+        cause = NotComparedCause.REFUSED
+    outcome = Outcome.CLEAN
+    if cause is not None:
+        outcome = Outcome.NOT_COMPARED
+    reasons = [gap.reason for gap in denied]
+    if resolved.reason:
+        reasons.insert(0, resolved.reason)
+
+    return ResourceResult(
+        logical_id=record.logical_id,
+        resource_type=record.resource_type,
+        outcome=outcome,
+        cause=cause,
+        reason="; ".join(reasons),
+        references_unresolved=resolved.cause is not None,
+        withheld_paths=list_withheld_paths(live, read_context),
+        unknown_paths=resolved.list_unknown_paths(),
+        gaps=(*masked, *resolved.gaps, *denied, *unread),
+    )
 
 
 def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:

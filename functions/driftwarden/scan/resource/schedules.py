@@ -43,9 +43,13 @@ def _declare_schedules(
     parent: ResourceState, read: ReadContext, context: ComparisonContext
 ) -> Iterator[ResourceState]:
     parent_type = find_parent_type(parent.resource_type)
-    collection = next((c for c in parent_type.children if c.as_declared), None) if parent_type else None
-    if not (parent_type and collection and collection.as_declared):
+    if parent_type is None:
         return
+    collection = next((item for item in parent_type.children if item.as_declared), None)
+    if collection is None or collection.as_declared is None:
+        return
+
+    # Another parent matters only if it is a scalable target of this resource.
     if parent.logical_id != read.record.logical_id:
         if not get_autoscaled_paths(read.record, replace(context, siblings={parent.logical_id: parent})):
             return
@@ -54,6 +58,7 @@ def _declare_schedules(
         children = ChildReadContext(parent_type, read, {}).list_children(collection)
     except ReadError:
         return
+
     stacks = ChainedLookup(context, context.other_stacks)
     owners = ChildMatcher(collection, parent, stacks, context.region).find_declarations(children)
     if added := [child for child, owner in zip(children, owners, strict=True) if owner is None]:

@@ -45,6 +45,7 @@ def read_other_sources(
     read_relatives(scanner)
     if only:
         others = [record for record in _list_unselected(scanner, only) if not _has_secrets(record)]
+        # Environment variables are the likeliest place for a secret, so read those resources first.
         others.sort(key=lambda record: "Environment" not in record.baseline)
         _read(scanner, others[:MAX_EXTRA_READS])
 
@@ -65,7 +66,8 @@ def read_relatives(scanner: ResourceScanner) -> None:
         return
     sources.add(("live", ref.root))
     try:
-        for state in (load() for load in list_relatives(scanner.state).values()):
+        for load_state in list_relatives(scanner.state).values():
+            state = load_state()
             context = replace(scanner.context, stack=state.ref.name, siblings=state.records)
             records = list(filter(_has_secrets, state.records.values()))
             _read(replace(scanner, state=state, context=context), records)
@@ -98,11 +100,14 @@ def _has_secrets(record: ResourceState) -> bool:
 
 
 def _has_free_text(results: Sequence[ResourceScanResult]) -> bool:
-    return any(
-        is_incomplete(result.resource)
-        or any(_has_long_text((d.path[1:], d.expected, d.live)) for d in result.differences)
-        for result in results
-    )
+    """Return whether a report would show an error message, or a value long enough to be a secret."""
+    for result in results:
+        if is_incomplete(result.resource):
+            return True
+        for item in result.differences:
+            if _has_long_text((item.path[1:], item.expected, item.live)):
+                return True
+    return False
 
 
 def _has_long_text(value: Any) -> bool:

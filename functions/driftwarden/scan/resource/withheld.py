@@ -58,10 +58,10 @@ def list_withheld_paths(live: Properties, context: ReadContext) -> tuple[Path, .
         (name,) for name, reason in context.denials.items() if is_withheld(find_denied_action(reason))
     ]
     # Lambda also hides the variables if their key is disabled or deleted, which is a fault.
-    if get_value(live, _VARIABLES) is UNKNOWN and "AccessDenied" in context.get(
-        "main.Environment.Error.ErrorCode", ""
-    ):
-        paths.append(_VARIABLES)
+    if get_value(live, _VARIABLES) is UNKNOWN:
+        error_code = context.get("main.Environment.Error.ErrorCode", "")
+        if "AccessDenied" in error_code:
+            paths.append(_VARIABLES)
     return tuple(paths)
 
 
