@@ -49,8 +49,10 @@ def run_ignore(options: IgnoreOptions) -> int:
     require_full_id(finding_id)
     bucket = require_reports_bucket(session)
     target = find_finding(session, bucket, finding_id)
-    if target.tracked is None:
-        complete_id(finding_id, ())  # Raises the error for an unknown id.
+    known_ids = []
+    if target.history:
+        known_ids = list(target.history.findings_by_id)
+    complete_id(finding_id, known_ids)  # Raises UsageError for an unknown id, and suggests a similar one.
     finding = _require_finding(target)
 
     control = _open_rule_file(session, target)
