@@ -241,3 +241,25 @@ def test_record_of_a_run(facts: dict[str, Any], status: str, failure: str) -> No
     assert (record.decision, record.outcome) == (facts.get("decision"), facts.get("outcome"))
     assert record.request.expires_at == "2025-01-31T08:16:00Z"
     assert record.execution.endswith(f"{PLAN.plan_id}-1")
+
+
+def test_plan_without_a_run_has_no_execution() -> None:
+    store = AuditStore(MemoryBucket())
+    store.put_plan(PLAN)
+    clients = Mock()
+    service = clients.retrying_client.return_value
+    service.exceptions.ExecutionDoesNotExist = LookupError
+    service.describe_execution.side_effect = LookupError()
+    client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
+    with patch("driftwarden.gate.client.AuditStore", return_value=store):
+        record = client.get_plan_record(PLAN.plan_id)
+    assert (record.number, record.execution, record.status, record.request) == (0, "", "", None)
+
+
+def test_execution_whose_input_is_no_request_is_not_listed() -> None:
+    clients = Mock()
+    service = clients.retrying_client.return_value
+    service.get_paginator.return_value.paginate.return_value = [{"executions": [{"executionArn": "arn:run"}]}]
+    service.describe_execution.return_value = {"status": "RUNNING", "startDate": NOW, "input": "{}"}
+    client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
+    assert client.list_requests() == []

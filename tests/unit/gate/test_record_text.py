@@ -54,6 +54,7 @@ def render(**fields: Any) -> str:
         "expired": ({"request": make_summary(status="expired")}, "An approval changes nothing"),
         "no run": ({"number": 0}, "Approval was not requested"),
         "failed execution": ({"failure": "timeout"}, "Cause: timeout"),
+        "failure after the outcome": ({"failure": "timeout", "outcome": make_outcome()}, "Cause: timeout"),
         "decision": ({"decision": make_decision()}, "by bob"),
         "outcome": ({"outcome": make_outcome()}, "Ended: reverted"),
     },

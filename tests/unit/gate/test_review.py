@@ -44,3 +44,9 @@ def test_hashes_of_masked_values_reach_the_executor(key: str) -> None:
 def test_approver_is_told_what_is_missing(entry: dict[str, Any], advice: str) -> None:
     plan = make_document(*(entry | {"logicalId": f"Queue{number}"} for number in range(15)))
     assert build_review(plan, LINKS, MaskedValueDigests(), {})["instructions"].endswith(advice)
+
+
+def test_change_has_no_empty_fields() -> None:
+    (resource,) = build_review(PLAN, LINKS, MaskedValueDigests(), {})["resources"]
+    (change,) = resource["changes"]
+    assert change.keys().isdisjoint({"editedBy", "details", "dependents"})

@@ -226,3 +226,20 @@ def test_dependent_write_is_not_granted_by_default() -> None:
         grants = build_grants(make_resource("SQS::Queue", "orders"), SCOPE)
     assert "kms:DescribeKey" in grants
     assert "kms:CreateGrant" not in grants
+
+
+def test_only_the_longest_list_of_arns_becomes_a_wildcard() -> None:
+    queue = "arn:aws:sqs:eu-central-1:111122223333:orders"
+    grants = {
+        "sqs:TagQueue": tuple(f"{queue}{number}" for number in range(100)),
+        "sqs:SetQueueAttributes": (queue,),
+    }
+    with patch("driftwarden.gate.iam.session_policy.build_grants", return_value=grants):
+        policy = json.loads(build_session_policy(make_resource("SQS::Queue", "orders"), SCOPE))
+    allowed = {statement["Action"]: statement["Resource"] for statement in policy["Statement"]}
+    assert allowed == {"sqs:TagQueue": "*", "sqs:SetQueueAttributes": queue}
+
+
+def test_name_property_does_not_replace_the_physical_id_in_an_arn_without_a_kind() -> None:
+    grants = build_grants(make_resource("SQS::Queue", "orders", properties={"Name": "other"}), SCOPE)
+    assert grants["sqs:SetQueueAttributes"] == ("arn:aws:sqs:eu-central-1:111122223333:orders",)

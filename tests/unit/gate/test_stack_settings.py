@@ -102,3 +102,7 @@ def test_plan_stores_only_the_ids_of_masked_paths() -> None:
         Mock(logical_id="A", path=("Tags", "***"), id="f2", masked_id="f2"),
     ]
     assert list(STACK.create_plan(Mock(report=Mock(findings=findings))).masked_ids.values()) == ["f2"]
+
+
+def test_plan_without_masked_paths_keeps_its_id(stubs: Mock) -> None:
+    assert STACK.create_plan(Mock(report=Mock(findings=[]))).id == stubs.plan_stack.return_value.id

@@ -56,7 +56,7 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         kept = {key: value for key, value in live[name].items() if key not in update.drifted}
         live[name] = kept | {key: value for key, value in update.desired.items() if key in update.drifted}
 
-    for module in (resource, worker):
+    for module in (resource, sending):
         monkeypatch.setattr(
             module, "run_read", lambda read: LiveResource(copy.deepcopy(live[read.record.logical_id]))
         )

@@ -10,6 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
+from driftwarden.compare.rules import get_type_rules
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
@@ -73,6 +74,7 @@ def test_scaled_capacity_of_a_table_is_refused() -> None:
         (build_indexes(scaled=20, fixed=5), False),
         (build_indexes(fixed=5, scaled=20), False),
         (build_indexes(fixed=7), False),
+        ({"GlobalSecondaryIndexes": None}, False),
         ({"GlobalSecondaryIndexes": [{"IndexName": "scaled", "ProvisionedThroughput": {}}]}, False),
     ],
 )
@@ -247,3 +249,13 @@ def test_only_a_marked_warning_is_a_data_loss(loses_data: bool) -> None:
     ):
         losses = list_data_losses(make_record("SQS::Queue", {}), build_desired({}, {"DelaySeconds": 1}), {})
     assert bool(losses) is loses_data
+
+
+def test_type_without_a_schema_has_no_warnings() -> None:
+    assert list_warnings(make_record("Unknown::Thing", {}), build_desired({}, {"Size": 1}), {}) == ()
+
+
+def test_children_from_a_definition_are_refused_with_advice() -> None:
+    name, children = next(iter(get_type_rules("AWS::ApiGateway::RestApi").defined_children.items()))
+    blockers = list_blockers("ApiGateway::RestApi", {}, {name: {"GET /": {}}})
+    assert blockers[name] == (RefusalKind.UPDATE_NOT_SUPPORTED, f"{name}: {children.advice}")

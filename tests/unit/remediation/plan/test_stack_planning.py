@@ -147,6 +147,14 @@ def test_managed_policy_that_replaced_a_deleted_inline_one_is_kept(plan: Planner
     assert ("may replace" in item.safeguard) is (read is GONE)
 
 
+def test_added_tag_does_not_replace_a_deleted_inline_policy(plan: Planner) -> None:
+    declared = {"PolicyName": "own", "PolicyDocument": ALLOW, "Roles": ["worker"]}
+    policy = make_record("IAM::Policy", declared, logical_id="Policy", physical_id="own")
+    live = {"RoleName": "worker", "Tags": [{"Key": "team", "Value": "a"}]}
+    (item,) = plan((ROLE, live), (policy, GONE)).removals[0].items
+    assert not item.safeguard
+
+
 def test_variable_that_replaced_a_deleted_target_is_kept(plan: Planner) -> None:
     function = make_record("Lambda::Function", environment(QUEUE=URL), environment(QUEUE=URL))
     (step,) = plan((function, environment(NEW_QUEUE=f"{URL}-new")), (QUEUE, GONE)).resources

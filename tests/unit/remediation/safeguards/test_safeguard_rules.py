@@ -438,3 +438,9 @@ def test_value_that_a_custom_resource_may_have_set_needs_a_selection() -> None:
         "driftwarden.remediation.safeguards.rules.CustomResources.describe", return_value="Setup names it"
     ):
         assert list_reasons(make_record("IAM::Role", {}), LOST_POLICY) == ["Setup names it"]
+
+
+def test_putting_back_a_deleted_attachment_loses_no_data() -> None:
+    record = ResourceState(logical_id="It", resource_type="AWS::EC2::Route", physical_id="it", properties={})
+    finder = SafeguardFinder(Mock(record=record, live={}), make_scanner(record, (), "drift"))
+    assert finder.list_data_losses(Difference(path=(), expected={"GatewayId": "igw-1"})) == ()

@@ -362,3 +362,8 @@ def test_advice_says_that_a_value_was_absent() -> None:
 )
 def test_initial_value_is_recognized(difference: Difference, expected: bool) -> None:
     assert is_initial(difference) is expected
+
+
+def test_refusal_shows_the_earlier_value() -> None:
+    planned = plan_claim(QUEUE, {"DelaySeconds": 9}, ("DelaySeconds",), 3, {"DelaySeconds": 9})
+    assert "says that DelaySeconds was 3," in expect_refusal(planned).reason

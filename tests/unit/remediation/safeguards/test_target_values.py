@@ -183,3 +183,8 @@ def test_element_that_becomes_revertible_knows_its_list() -> None:
 )
 def test_undeclared_value_is_replaced_or_removed(target: Difference, is_replaced: bool) -> None:
     assert has_replacement(target) is is_replaced
+
+
+def test_initial_value_does_not_replace_an_expected_one() -> None:
+    item = replace(LOOP, expected="Terminate", source=Source.CAPTURE)
+    assert choose(item, {"RecursiveLoop": "Allow"}).source is Source.CAPTURE
