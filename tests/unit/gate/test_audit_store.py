@@ -121,5 +121,7 @@ def test_malformed_vote_is_not_counted(bucket: MemoryBucket, store: AuditStore) 
 )
 def test_editors(store: AuditStore, who: object, text: str) -> None:
     with patch("driftwarden.gate.audit_store.load_history") as load:
-        load.return_value.record.open_findings = [Mock(logical_id="Orders", path="A", who=who, since="noon")]
+        load.return_value.record.open_findings = [
+            Mock(logical_id="Orders", path="A", attribution=Mock(who=who), timeline=Mock(since="noon"))
+        ]
         assert list(store.get_editors(PLAN.plan).values()) == [text]
