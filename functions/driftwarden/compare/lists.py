@@ -51,14 +51,16 @@ class ListComparator:
             return self._match_headers(expected, actual)
         is_set = self.prop.is_filter_map_entry or self._is_set(expected, actual)
         if rule is ComparisonKind.SET or (rule is not ComparisonKind.ORDERED and is_set):
-            return len(expected) == len(actual) and find_unmatched(
-                expected, actual, self._is_same_element
-            ) == ([], [])
+            return len(expected) == len(actual) and self._match_in_any_order(expected, actual)
         return len(expected) == len(actual) and all(map(self._is_same_element, expected, actual))
 
     @trace_rule("The header names are equal, ignoring order and case.")
     def _match_headers(self, expected: list[Any], actual: list[Any]) -> bool:
         return sorted(map(_lower, expected), key=repr) == sorted(map(_lower, actual), key=repr)
+
+    def _match_in_any_order(self, expected: list[Any], actual: list[Any]) -> bool:
+        missing, extra = find_unmatched(expected, actual, self._is_same_element)
+        return not missing and not extra
 
     def _is_same_element(self, expected: Any, actual: Any) -> bool:
         return self.is_equivalent(self.prop.element, expected, actual)
@@ -117,7 +119,7 @@ class ListComparator:
             return False
         expected_by_key, live_by_key = (_index_by_key(side, rule.key_fields) for side in (expected, actual))
         if expected_by_key is None or live_by_key is None:
-            return find_unmatched(expected, actual, self._is_same_element) == ([], [])
+            return self._match_in_any_order(expected, actual)
         return expected_by_key.keys() == live_by_key.keys() and all(
             self._is_same_element(item, live_by_key[key]) for key, item in expected_by_key.items()
         )
@@ -127,7 +129,7 @@ class ListComparator:
         expected_by_key = _index_by_key(expected, ("Key",))
         live_by_key = _index_by_key(actual, ("Key",))
         if expected_by_key is None or live_by_key is None:
-            return find_unmatched(expected, actual, self._is_same_element) == ([], [])
+            return self._match_in_any_order(expected, actual)
 
         declared_by_key = _index_by_key(list_or_empty(declared), ("Key",)) or {}
         uncaptured = {

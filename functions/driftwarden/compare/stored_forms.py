@@ -15,7 +15,11 @@ from driftwarden.core.model import ABSENT, Properties
 
 
 def is_physical_name(prop: PropertyContext, expected: str, actual: str, physical_id: str, stack: str) -> bool:
-    """Return whether a live name comes from the physical id, or is the declared one after `<stack>-`."""
+    """Return whether a live name is one that the deploy gave the resource.
+
+    Two of these must hold: the property is create-only, the name is a part of the physical id, and the name
+    is the declared one after `<stack>-`.
+    """
     id_parts = {
         physical_id,
         *physical_id.split("|"),

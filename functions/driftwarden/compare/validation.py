@@ -1,13 +1,14 @@
-"""Make a model (the properties of a Cloud Control request) conform to its schema, and find what still cannot.
+"""Make a model conform to its registry schema, and find what still violates it.
 
-`ModelValidator` checks a revert, and is lenient where AWS is:
+A model is the properties of a Cloud Control request. `ModelValidator` checks the model of a revert, and is
+lenient where AWS is:
 
 - The bundled schemas come from cfn-lint, which adds limits that Cloud Control does not enforce. A limit is
   not applied where AWS itself returned a value that exceeds it, unless that value is empty.
 - Enums and field names are not checked, because AWS extends them between our releases.
 - Alternatives (`oneOf`) are not checked. A type's `dependencies` keep a revert from combining them.
 
-`list_template_violations` checks a template, and applies all of these rules.
+`list_template_violations` checks a template, and makes none of these exceptions.
 """
 
 from __future__ import annotations

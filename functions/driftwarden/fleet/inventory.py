@@ -20,7 +20,7 @@ from driftwarden.scan.cloudtrail.marks import RegionMarks
 
 NEW_ACCOUNT_SUFFIX: Final = " (new account)"
 REGION_SEPARATOR: Final = ", region "
-"""Parts of `DiscoveryFailure.source`, as in `fleet shops, CloudFormation, region eu-west-1`."""
+"""Parts of `DiscoveryFailure.source`, as in `fleet shops, role <arn>, CloudFormation, region eu-west-1`."""
 
 T = TypeVar("T")
 

@@ -46,7 +46,7 @@ class StackListing:
 
     @property
     def has_failed(self) -> bool:
-        """Whether no region could be listed."""
+        """Whether there is a problem with the whole source, such as a role that cannot be assumed."""
         return WHOLE_SOURCE in self.problems
 
 

@@ -37,5 +37,5 @@ def _iter_tag_values(state: StackState, key: str) -> Iterator[str]:
             if not is_tag_property(name):
                 continue
             if tags := normalize_tags(value):
-                values = tags.get(key, [""])
-                yield str(values[0])
+                tag_value, _ = tags.get(key, ("", None))
+                yield str(tag_value)

@@ -9,10 +9,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory, LastScan
 from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
-from driftwarden.fleet.report import (
-    FindingRow,
-    StackRow,
-)
+from driftwarden.fleet.report import FindingRow, StackRow
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo
