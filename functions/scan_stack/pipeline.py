@@ -24,10 +24,11 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.correct_values import omit_correct_values
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.deploy_race import rescan_if_deployed
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions

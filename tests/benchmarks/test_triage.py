@@ -21,8 +21,9 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.secrets.redact import Redactor
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison

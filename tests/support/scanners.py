@@ -26,7 +26,8 @@ from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import ScanSettings, rescan_resource, scan_stacks
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import rescan_resource, scan_stacks
 from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.digests import digest_value
 

@@ -22,8 +22,9 @@ from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
+from driftwarden.scan.settings import ScanSettings, SnapshotComparer
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings, SnapshotComparer, StackScanDetails, scan_with_details
+from driftwarden.scan.stack import StackScanDetails, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import LockOperation
 from driftwarden.state.bucket import find_bucket

@@ -23,7 +23,8 @@ from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import ProgressCallback
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, scan_with_details
 from driftwarden.secrets import LiveResolver, Redactor, register_live_secrets, resolve_baseline
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons

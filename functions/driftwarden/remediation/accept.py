@@ -33,7 +33,8 @@ from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor, ResolvedBaseline, mask_value
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.findings import strip_fingerprints

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
-from driftwarden.core.findings import DriftPolicy, Finding, StackReport, UndeclaredMode
+from driftwarden.core.findings import StackReport
 from driftwarden.core.model import ResourceState, StackState
-from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage, TrustedAccount
+from driftwarden.core.rules.ignore_rules import RuleUsage, TrustedAccount
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.findings.edits import Author
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.evaluate.unsettled import exclude_unsettled
 from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
@@ -29,64 +28,19 @@ from driftwarden.scan.resource.secret_sources import (
     read_recorded_sources,
     register_unneeded_secrets,
 )
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.acceptances import find_accepted_captures
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
-SnapshotComparer: TypeAlias = Callable[
-    [ResourceScanner, Sequence[ResourceScanResult]], Sequence[ResourceScanResult]
-]
-"""Returns a stack's results, extended with changes since the previous snapshot."""
 
 PreviewCallback: TypeAlias = Callable[[StackReport], None]
 """Called with a stack's provisional report, while other stacks are still being read.
 
 The report can contain a secret that only a later stack identifies. Show it only with `format_preview`.
 """
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ScanSettings:
-    """Options that select, filter and classify findings.
-
-    Attributes:
-        undeclared: How to treat values added outside the template.
-        strict: Whether template mismatches count as drift.
-        follows_cdkd: Whether a value accepted into cdkd's state stays expected, as for `cdkd drift`,
-            although the template has another.
-        removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
-        includes_unsettled: Whether a difference in an unsettled property is a finding instead of a gap.
-        records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
-        allows_partial_reads: Whether a resource is compared although a secondary call was denied. Never set
-            it for a revert, because a request can replace the values that were not read.
-        compare_snapshot: Adds changes since the previous snapshot.
-        find_author: Returns who wrote the value of a stack's finding, for the rules that have `by`.
-        list_members: Returns the known accounts of an account's organization.
-        ignore: Rules that suppress changes or override their severity.
-    """
-
-    undeclared: UndeclaredMode = "report"
-    strict: bool = False
-    follows_cdkd: bool = False
-    removes_additions: bool = False
-    includes_unsettled: bool = False
-    records_decisions: bool = False
-    allows_partial_reads: bool = False
-    compare_snapshot: SnapshotComparer | None = None
-    find_author: Callable[[StackState, Finding], Author] | None = None
-    list_members: Callable[[str], Collection[str]] = lambda _: ()
-    ignore: tuple[FileRule, ...] = ()
-    only: ResourceSelector = field(default_factory=ResourceSelector)
-    """Resources to read. Changes outside the selected paths are suppressed."""
-    rule_use: RuleUsage | None = None
-    """Receives the rules that matched."""
-
-    @property
-    def policy(self) -> DriftPolicy:
-        """Which findings count as drift."""
-        return DriftPolicy(strict=self.strict, undeclared=self.undeclared)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -13,7 +13,7 @@ from driftwarden.core.errors import StateConflict
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.remediation.accept import AcceptPlan, accept
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import LockOperation
 from tests.support.reverts.sandbox import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox
 

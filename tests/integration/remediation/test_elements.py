@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.sandbox import BUCKET, REGION, Sandbox, list_drift
 
 ACCEPTANCES = f"cdkd/_driftwarden/acceptances/Shop/{REGION}.json"

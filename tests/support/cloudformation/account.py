@@ -23,9 +23,10 @@ from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.findings.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.source import StackSource
 from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client

@@ -13,7 +13,7 @@ from driftwarden.remediation.model.plan import PlannedRemoval, PlannedResource, 
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
 from driftwarden.remediation.plan.step import ResolvedStep, ResourcePlan
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.scanners import make_scanner, rescan_offline
 
 

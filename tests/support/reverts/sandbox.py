@@ -26,7 +26,8 @@ from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, scan_stacks, scan_with_details
 from driftwarden.secrets import Redactor
 from driftwarden.state import StateStore
 from driftwarden.state.source import StackSource

@@ -13,7 +13,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.types import Call
-from driftwarden.scan.read.context import _wrap_client_error
+from driftwarden.scan.read.errors import wrap_client_error
 from driftwarden.secrets.fetch import SecretSource, _describe_error
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 
@@ -60,7 +60,7 @@ def test_denied_cloud_control_read_names_the_action_of_the_handler(
 ) -> None:
     record = ResourceState(logical_id="A", resource_type="AWS::Lambda::Alias", physical_id="a", properties={})
     error = ClientError({"Error": {"Code": code, "Message": message}}, "GetResource")
-    advice = str(_wrap_client_error(error, "cloudcontrol", Call("GetResource"), code, record))
+    advice = str(wrap_client_error(error, "cloudcontrol", Call("GetResource"), code, record))
     assert parse_read_settings(advice) == expected
 
 

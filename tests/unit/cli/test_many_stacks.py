@@ -15,7 +15,8 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.jobs import ProgressCallback
-from driftwarden.scan.stack import BatchScan, PreviewCallback, ScanSettings
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import BatchScan, PreviewCallback
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 from tests.support.reports.builders import make_report, make_resource
 

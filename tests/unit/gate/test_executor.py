@@ -20,7 +20,8 @@ from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.model.jobs import build_jobs
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope, RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.stack import ScanSettings, StackScanDetails
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.redact import Redactor
 from tests.support.gate.builders import (
     STATE,

@@ -12,7 +12,8 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.gate.scope import build_selector, limit_plan, limit_scan, resolve_findings
 from driftwarden.remediation.model.plan import PlanScope
-from driftwarden.scan.stack import ScanSettings, StackScanDetails
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails
 from tests.support.gate.builders import make_change, make_plan, make_removal, make_step
 from tests.support.gate.plans import make_refusal, make_resource
 from tests.support.scanners import make_record, make_scanner, rescan_offline

@@ -9,9 +9,9 @@ from unittest.mock import Mock, patch
 import pytest
 
 from driftwarden.core.model import ResourceState
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.document import MAX_SECRET_HASHES
 from driftwarden.scan.snapshots.secret_hashes import SecretHashes
-from driftwarden.scan.stack import ScanSettings
 from driftwarden.secrets import Redactor, mask_value, resolve_baseline
 from driftwarden.secrets.hashes import HashMatcher, hash_secret
 from driftwarden.secrets.moved import mask_moved_secrets

@@ -20,8 +20,8 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
-from driftwarden.scan.stack import ScanSettings
 from driftwarden.state.bucket import find_bucket
 
 

@@ -17,7 +17,8 @@ from driftwarden.core.model import StackRef, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
 
 
 def parse_selectors(

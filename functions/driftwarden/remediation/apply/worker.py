@@ -51,7 +51,8 @@ from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import ScanSettings, rescan_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import rescan_resource
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock
 

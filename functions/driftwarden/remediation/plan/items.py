@@ -43,7 +43,7 @@ from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.resources.registry import find_recreation, get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import SnapshotComparer
+from driftwarden.scan.settings import SnapshotComparer
 from driftwarden.secrets import MASK
 from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.physical_ids import mask_physical_id

@@ -39,7 +39,8 @@ from driftwarden.remediation.write.scope import is_removal, is_requested
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import ScanSettings, StackScanDetails
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 log = logging.getLogger(__name__)

@@ -9,7 +9,7 @@ from driftwarden.core.model import DeletedResource, Outcome, ReadFailure, Resour
 from driftwarden.scan.evaluate.mentions import StackNames
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import SnapshotComparer
+from driftwarden.scan.settings import SnapshotComparer
 
 
 class DeletionChecker:

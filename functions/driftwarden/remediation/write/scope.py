@@ -24,7 +24,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.resolve_baseline import unwrap_secrets
 
 

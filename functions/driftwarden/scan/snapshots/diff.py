@@ -7,33 +7,30 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
-from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.findings import Kind, Source, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
-from driftwarden.core.model import ABSENT, Outcome, Path, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
+from driftwarden.core.model import Outcome, Path, ResourceState
+from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG
-from driftwarden.resources.registry import get_read_formats, select_reader
+from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.absorbed import restore_absorbed
 from driftwarden.scan.snapshots.acceptances import iter_ended, list_acceptances
 from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
+from driftwarden.scan.snapshots.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.deployments import (
-    DeploymentChange,
     describe_deployment,
     identify_resource,
-    merge_values,
     replace_captured,
-    select_paths,
 )
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot, SideEffects
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
@@ -41,7 +38,12 @@ from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.redeclared import record_open_finding
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
-from driftwarden.secrets.references import MASK, iter_tokens
+from driftwarden.scan.snapshots.updates import (
+    follow_stack_tags,
+    forget_values,
+    record_code,
+    update_read_formats,
+)
 
 if TYPE_CHECKING:
     from driftwarden.scan.cloudtrail.event_history import EventHistory
@@ -95,9 +97,9 @@ class SnapshotDiffer:
         """Check the open findings, and record the code check, ended acceptances and correct values."""
         result = exclude_failure_effects(self.scanner, result, stored, self._list_open_paths(result))
         result, retained = self.findings.check(result)
-        snapshot = snapshot and _forget_values(snapshot, retained, result.record)
+        snapshot = snapshot and forget_values(snapshot, retained, result.record)
         if snapshot and result.code_check:
-            snapshot = _record_code(snapshot, result.code_check)
+            snapshot = record_code(snapshot, result.code_check)
         if snapshot and snapshot.deployment:
             result, snapshot = self._end_acceptances(result, snapshot, snapshot.deployment)
         if not (self.is_scanner and snapshot and result.resolved_baseline):
@@ -138,8 +140,8 @@ class SnapshotDiffer:
         edited = self.findings.list_live_paths(result)
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
-        trusted = _restore_absorbed(deployment, absorbed, result, encoder)
-        snapshot, trusted = _follow_stack_tags(snapshot, trusted, result.live or {})
+        trusted = restore_absorbed(deployment, absorbed, result, encoder)
+        snapshot, trusted = follow_stack_tags(snapshot, trusted, result.live or {})
         dated = replace(trusted, schema_date=deployment.schema_date)
         compare = partial(
             CaptureComparison, deployment.observed or {}, dated, encoder=encoder, context=context
@@ -261,7 +263,9 @@ class SnapshotDiffer:
         if stored and old and old.read_formats != get_read_formats(encoder.record):
             unconfirmed = stored.side_effects.changes if stored.side_effects else ()
             changed = [*self._list_open_paths(result), *(change.path for change in unconfirmed)]
-            old = _upgrade(old, changed, encoder.encode(read_capture(result, encoder.record)), encoder.record)
+            old = update_read_formats(
+                old, changed, encoder.encode(read_capture(result, encoder.record)), encoder.record
+            )
         if stored and old and old.state_etag == origin.etag:
             return stored, old
         new = describe_deployment(encoder, origin, read_capture(result, encoder.record))
@@ -326,79 +330,3 @@ def _run_step(
         raise
     except Exception as error:
         return describe_internal_error(result.record, error), stored
-
-
-def _forget_values(
-    snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
-) -> ResourceSnapshot:
-    """Mask what the scanner captured at these paths, so that undoing the edit there is no new finding."""
-    if not (paths and snapshot.deployment):
-        return snapshot
-    observed = snapshot.deployment.observed
-    for path in paths:
-        if path[0] not in (record.observed or ()) and isinstance(get_value(observed, path[:-1]), Mapping):
-            observed = replace_value(observed, path, MASK)
-    deployment = snapshot.deployment.model_copy(update={"observed": observed})
-    return snapshot.model_copy(update={"deployment": deployment})
-
-
-def _record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
-    """Store the check, and its expected hash for a later scan that cannot download the code."""
-    deployment = snapshot.deployment
-    if deployment and deployment.observed and check.expected_hash and CODE_HASH in deployment.observed:
-        observed = deployment.observed | {CODE_HASH: check.expected_hash}
-        deployment = deployment.model_copy(update={"observed": observed})
-    return snapshot.model_copy(update={"code": check, "deployment": deployment})
-
-
-def _follow_stack_tags(
-    snapshot: ResourceSnapshot, record: ResourceState, live: Properties
-) -> tuple[ResourceSnapshot, ResourceState]:
-    """Record the live stack tags, and declare those that the resource lost although the stack has them."""
-    present = list_live_stack_tags(record, live)
-    removed = sorted(tag for tag in set(snapshot.stack_tags) - present if tag[1] in record.stack_tags)
-    snapshot = snapshot.model_copy(update={"stack_tags": tuple(sorted([*present, *removed]))})
-    return snapshot, replace(record, properties=add_stack_tags(record, removed)) if removed else record
-
-
-def _upgrade(
-    deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
-) -> DeploymentSnapshot:
-    """Capture the properties again whose format number changed, except at the `changed` paths.
-
-    `read` is the encoded scanner's part of a new capture.
-    """
-    stored = deployment.observed or {}
-    formats = get_read_formats(record)
-    retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
-    if "*" in retaken:
-        retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
-    read = {name: value for name, value in read.items() if name in retaken}
-    names = [name for name in stored if name not in retaken or name in (record.observed or ())]
-    observed = merge_values(read, select_paths(stored, [*changed, *((name,) for name in names)]))
-    for path in (*deployment.absorbed_paths, *changed):
-        observed = replace_value(observed, path, get_value(stored, path))
-    return deployment.model_copy(update={"observed": observed, "read_formats": formats})
-
-
-def _restore_absorbed(
-    deployment: DeploymentSnapshot, paths: Sequence[Path], result: ResourceScanResult, encoder: ValueEncoder
-) -> ResourceState:
-    """Return the resource's state as it would be if cdkd had captured no edit at these paths."""
-    record = encoder.record
-    observed = record.observed
-    template_paths = []
-    for path in paths if observed is not None else ():
-        stored = get_value(deployment.observed, path)
-        declared = get_value(record.properties, path)
-        # A snapshot is untrusted, so its references must not reach the resolver.
-        value = map_leaves(stored, lambda leaf: MASK if any(iter_tokens(leaf)) else leaf)
-        value = encoder.restore(value, get_value(result.live, path))
-        if declared is not ABSENT and stored == encoder.encode_value(path, declared):
-            if not isinstance(get_value(record.observed, path), list):
-                # It was restored from the template, so it lacks the fields that AWS fills in.
-                template_paths.append(path)
-            observed = replace_value(observed, path, declared)
-        elif not any(iter_tokens([*path, value])):
-            observed = replace_value(observed, path, value)
-    return replace(record, observed=observed, template_paths=tuple(template_paths))

@@ -12,7 +12,8 @@ from driftwarden.remediation.apply import sending
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan import removal
 from driftwarden.remediation.text import render_revert_plan
-from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_single_resource
 from driftwarden.secrets import Redactor
 from driftwarden.state import StackLock
 from tests.support.reverts.sandbox import Sandbox

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.remediation.model.plan import PlanContent, RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/orders"

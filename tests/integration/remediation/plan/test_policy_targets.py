@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.keep.eligibility import Candidate, check_candidate
 from driftwarden.keep.refusal import Refusal
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.iam_documents import TRUST
 from tests.support.reverts.sandbox import Sandbox
 

@@ -28,8 +28,8 @@ from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.scan.resource import jobs
 from driftwarden.scan.resource import scanner as resource
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings
 from tests.support.cloudformation.fake import FakeCloudFormation, use_physical_ids
 from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, Sandbox

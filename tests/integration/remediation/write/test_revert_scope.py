@@ -16,7 +16,7 @@ from driftwarden.remediation.text import render_result
 from driftwarden.remediation.write import merge
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts import gaps
 from tests.support.reverts.sandbox import REF, Sandbox
 

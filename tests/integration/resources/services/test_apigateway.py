@@ -12,7 +12,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox

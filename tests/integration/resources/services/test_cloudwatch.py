@@ -12,7 +12,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import RevertStatus
 from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox

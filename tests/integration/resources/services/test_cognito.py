@@ -11,7 +11,7 @@ from moto.backends import get_backend
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.writes import get_written_properties
 from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
 from tests.support.reverts.gaps import stub_operations
 from tests.support.reverts.requests import capture_failed_update, capture_writes, make_resource_state

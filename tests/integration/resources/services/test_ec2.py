@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
 

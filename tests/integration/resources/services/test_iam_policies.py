@@ -12,7 +12,7 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.writes import apply_update
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.iam_documents import TRUST, build_document
 from tests.support.reverts.requests import make_client_error, make_resource_state, stub_update
 from tests.support.reverts.sandbox import REGION, Sandbox

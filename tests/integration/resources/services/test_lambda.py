@@ -11,7 +11,7 @@ import boto3
 import pytest
 
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts import gaps
 from tests.support.reverts.sandbox import REGION, Sandbox
 

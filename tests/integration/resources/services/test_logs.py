@@ -10,7 +10,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.gaps import stub_operations
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
 

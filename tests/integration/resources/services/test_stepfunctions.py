@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox
 

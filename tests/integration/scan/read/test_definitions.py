@@ -19,8 +19,9 @@ from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackRef
 from driftwarden.core.property_paths import replace_value
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.acceptances import digest_scope
 from tests.support.cloudformation.account import CLIENTS, CUSTOM, REGION, STUBS, UNKNOWN_VALUE, Account
 from tests.support.cloudformation.api_gateway import (

@@ -11,8 +11,8 @@ import pytest
 
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import ScanSettings
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.reverts.additions import deploy_other_stack, fill_emulator_gaps
 from tests.support.reverts.child_cases import arn, create_function

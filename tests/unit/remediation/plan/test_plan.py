@@ -17,7 +17,7 @@ from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResourcePlan
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets import resolve_baseline
 from tests.support.reverts.planning import expect_refusal, expect_resolved, expect_step, plan_subject
 from tests.support.scanners import make_scanner, rescan_offline

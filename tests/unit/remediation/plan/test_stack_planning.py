@@ -21,7 +21,8 @@ from driftwarden.remediation.plan.recreation import prepare_recreation
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.evaluate.mentions import StackNames
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, rescan_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 from tests.support.scanners import REF, make_record, make_scanner
 

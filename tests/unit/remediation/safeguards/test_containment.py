@@ -18,7 +18,8 @@ from driftwarden.remediation.text import render_revert_plan
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.reports.next_steps import StackCommands
-from driftwarden.scan.stack import ScanSettings, StackScanDetails
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 from tests.support.scanners import REF, make_record, make_scanner, rescan_offline
 

@@ -26,7 +26,7 @@ from driftwarden.remediation.safeguards.snapshot_values import (
 )
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.planning import expect_refusal, expect_resolved
 from tests.support.scanners import make_scanner, rescan_offline
 from tests.support.tables import table

@@ -19,9 +19,9 @@ from driftwarden.remediation.safeguards.target_values import choose_target, has_
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.stack import ScanSettings
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 from tests.support.tables import table
 

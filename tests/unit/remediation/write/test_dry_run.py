@@ -20,7 +20,7 @@ from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.stubs import Requests
 from tests.support.scanners import make_record, make_scanner, rescan_offline
 

@@ -15,9 +15,10 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.stack import scan_stacks
 
 REGION = "eu-west-1"
 NAMES = ("/a", "/b", "/c")

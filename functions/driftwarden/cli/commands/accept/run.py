@@ -38,7 +38,8 @@ from driftwarden.remediation.accept import build_entry, find_refusal
 from driftwarden.reports.display import format_location
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.finding_ids import select_findings
-from driftwarden.scan.stack import ScanSettings, scan_stacks
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_stacks
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry, digest_scope
 from driftwarden.state.control import ControlStore, open_control_store
 

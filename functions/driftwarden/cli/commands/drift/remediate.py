@@ -33,7 +33,8 @@ from driftwarden.remediation.model.plan import PlanContent, RefusalKind, RevertS
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.reports.text import format_masked, format_mismatches
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_stacks, scan_with_details
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, scan_stacks, scan_with_details
 from driftwarden.state.schema import check_version_writable
 
 PARTIAL: Final = 2

@@ -25,7 +25,7 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.rules.ignore_rules import IgnoreRule
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 
 
 def run_drift(options: DriftOptions) -> int:

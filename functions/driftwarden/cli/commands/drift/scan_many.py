@@ -17,7 +17,8 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef, StackState
 from driftwarden.reports.display import format_location
 from driftwarden.scan.resource.jobs import ProgressCallback
-from driftwarden.scan.stack import BatchScan, PreviewCallback, ScanSettings, scan_stacks
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import BatchScan, PreviewCallback, scan_stacks
 from driftwarden.state.deploy_race import rescan_if_deployed
 
 RESOURCES_PER_BATCH: Final = 2_000

@@ -10,7 +10,8 @@ from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, S
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_single_resource
 from driftwarden.secrets import LiveResolver, mask_value, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
 

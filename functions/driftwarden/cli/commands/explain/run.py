@@ -40,7 +40,8 @@ from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.decisions import explain_result
-from driftwarden.scan.stack import ScanSettings, scan_single_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import scan_single_resource
 from driftwarden.secrets.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket")

@@ -38,7 +38,8 @@ from driftwarden.keep.report import (
     patch_template,
 )
 from driftwarden.reports.display import format_resource
-from driftwarden.scan.stack import ScanSettings, StackScanDetails, scan_with_details
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import StackScanDetails, scan_with_details
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import limit_recursion

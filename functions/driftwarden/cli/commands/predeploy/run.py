@@ -21,7 +21,7 @@ from driftwarden.predeploy.check import check_deployment
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
 from driftwarden.predeploy.new_stack import NewStack, read_change_set
 from driftwarden.predeploy.report import StackPrediction, compute_exit_code
-from driftwarden.scan.stack import ScanSettings
+from driftwarden.scan.settings import ScanSettings
 from driftwarden.state.cloudformation.api import StackApi
 
 _NO_SNAPSHOT: Final = "Without a snapshot, undeclared edits that an earlier deploy captured are not checked."

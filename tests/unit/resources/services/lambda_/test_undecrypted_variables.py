@@ -25,7 +25,8 @@ from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.stack import ScanSettings, rescan_resource
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import rescan_resource
 from driftwarden.secrets import OfflineResolver
 from tests.support.resources.responses import REGION, ResourceReader, StubResponses, assert_live
 

@@ -1,0 +1,62 @@
+"""The options of a scan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, field
+from typing import TypeAlias
+
+from driftwarden.core.findings import DriftPolicy, Finding, UndeclaredMode
+from driftwarden.core.model import StackState
+from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.findings.edits import Author
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+
+SnapshotComparer: TypeAlias = Callable[
+    [ResourceScanner, Sequence[ResourceScanResult]], Sequence[ResourceScanResult]
+]
+"""Returns a stack's results, extended with changes since the previous snapshot."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScanSettings:
+    """Options that select, filter and classify findings.
+
+    Attributes:
+        undeclared: How to treat values added outside the template.
+        strict: Whether template mismatches count as drift.
+        follows_cdkd: Whether a value accepted into cdkd's state stays expected, as for `cdkd drift`,
+            although the template has another.
+        removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
+        includes_unsettled: Whether a difference in an unsettled property is a finding instead of a gap.
+        records_decisions: Whether results keep what `scan/decisions.py` needs to explain each value.
+        allows_partial_reads: Whether a resource is compared although a secondary call was denied. Never set
+            it for a revert, because a request can replace the values that were not read.
+        compare_snapshot: Adds changes since the previous snapshot.
+        find_author: Returns who wrote the value of a stack's finding, for the rules that have `by`.
+        list_members: Returns the known accounts of an account's organization.
+        ignore: Rules that suppress changes or override their severity.
+    """
+
+    undeclared: UndeclaredMode = "report"
+    strict: bool = False
+    follows_cdkd: bool = False
+    removes_additions: bool = False
+    includes_unsettled: bool = False
+    records_decisions: bool = False
+    allows_partial_reads: bool = False
+    compare_snapshot: SnapshotComparer | None = None
+    find_author: Callable[[StackState, Finding], Author] | None = None
+    list_members: Callable[[str], Collection[str]] = lambda _: ()
+    ignore: tuple[FileRule, ...] = ()
+    only: ResourceSelector = field(default_factory=ResourceSelector)
+    """Resources to read. Changes outside the selected paths are suppressed."""
+    rule_use: RuleUsage | None = None
+    """Receives the rules that matched."""
+
+    @property
+    def policy(self) -> DriftPolicy:
+        """Which findings count as drift."""
+        return DriftPolicy(strict=self.strict, undeclared=self.undeclared)

@@ -1,0 +1,72 @@
+"""The updates of a resource's snapshot that need no deploy. Each function returns a copy."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
+from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.model import Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.resources.registry import get_read_formats, select_reader
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.snapshots.deployments import (
+    merge_values,
+    select_paths,
+)
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.secrets.references import MASK
+
+
+def forget_values(
+    snapshot: ResourceSnapshot, paths: Sequence[Path], record: ResourceState
+) -> ResourceSnapshot:
+    """Mask what the scanner captured at these paths, so that undoing the edit there is no new finding."""
+    if not (paths and snapshot.deployment):
+        return snapshot
+    observed = snapshot.deployment.observed
+    for path in paths:
+        if path[0] not in (record.observed or ()) and isinstance(get_value(observed, path[:-1]), Mapping):
+            observed = replace_value(observed, path, MASK)
+    deployment = snapshot.deployment.model_copy(update={"observed": observed})
+    return snapshot.model_copy(update={"deployment": deployment})
+
+
+def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
+    """Store the check, and its expected hash for a later scan that cannot download the code."""
+    deployment = snapshot.deployment
+    if deployment and deployment.observed and check.expected_hash and CODE_HASH in deployment.observed:
+        observed = deployment.observed | {CODE_HASH: check.expected_hash}
+        deployment = deployment.model_copy(update={"observed": observed})
+    return snapshot.model_copy(update={"code": check, "deployment": deployment})
+
+
+def follow_stack_tags(
+    snapshot: ResourceSnapshot, record: ResourceState, live: Properties
+) -> tuple[ResourceSnapshot, ResourceState]:
+    """Record the live stack tags, and declare those that the resource lost although the stack has them."""
+    present = list_live_stack_tags(record, live)
+    removed = sorted(tag for tag in set(snapshot.stack_tags) - present if tag[1] in record.stack_tags)
+    snapshot = snapshot.model_copy(update={"stack_tags": tuple(sorted([*present, *removed]))})
+    return snapshot, replace(record, properties=add_stack_tags(record, removed)) if removed else record
+
+
+def update_read_formats(
+    deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
+) -> DeploymentSnapshot:
+    """Capture the properties again whose format number changed, except at the `changed` paths.
+
+    `read` is the encoded scanner's part of a new capture.
+    """
+    stored = deployment.observed or {}
+    formats = get_read_formats(record)
+    retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
+    if "*" in retaken:
+        retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
+    read = {name: value for name, value in read.items() if name in retaken}
+    names = [name for name in stored if name not in retaken or name in (record.observed or ())]
+    observed = merge_values(read, select_paths(stored, [*changed, *((name,) for name in names)]))
+    for path in (*deployment.absorbed_paths, *changed):
+        observed = replace_value(observed, path, get_value(stored, path))
+    return deployment.model_copy(update={"observed": observed, "read_formats": formats})
