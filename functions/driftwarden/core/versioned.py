@@ -83,9 +83,16 @@ class VersionedModel(ExtensibleModel):
             version = content.get("schemaVersion") if isinstance(content, dict) else None
             if type(version) is int and version > 0 and version != supported:
                 raise InvalidObjectError(body, "outdated" if version < supported else "newer")
+            if isinstance(content, dict) and cls.is_outdated(content):
+                raise InvalidObjectError(body, "outdated")
             return cls.model_validate(content)
         except ValueError:
             raise InvalidObjectError(body) from None
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        """Return whether unvalidated JSON has a layout from before 0.5.0, despite its `schemaVersion`."""
+        return False
 
     def to_json_bytes(self) -> bytes:
         """Serialize to UTF-8 JSON with one field or list item per line, omitting unset fields.

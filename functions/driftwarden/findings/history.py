@@ -1,8 +1,8 @@
 """The stored finding history of a stack."""
 
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SourceKind
@@ -10,8 +10,8 @@ from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.model import FindingState, TrackedFinding, has_valid_keys
-from driftwarden.findings.stored_finding import StoredTrackedFinding
-from driftwarden.findings.upgrade import convert_findings
+from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.stored_finding import StoredTrackedFinding, has_outdated_findings
 from driftwarden.reports.document import Notice, ScannerInfo
 
 OTHER_RESOURCES: Final = ""
@@ -108,8 +108,15 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     logged: dict[str, str] = Field(default={})
     pending_events: dict[_EventsName, str] = Field(default={})
     event_batches: Annotated[int, Field(ge=0, lt=2**53)] = 0
+    sent: SentRecord = SentRecord(alerts={}, urgent={}, sinks={})
 
-    _convert = model_validator(mode="before")(convert_findings)
+    def model_post_init(self, _context: Any) -> None:
+        # `sent` is stored even if it is empty, because its absence marks an outdated history.
+        self.model_fields_set.add("sent")
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        return has_outdated_findings(content)
 
     def is_valid_for(self, empty: Self) -> bool:
         return (
@@ -150,7 +157,7 @@ class FindingHistory(FactRecord, StackFieldsMixin):
     def list_live_findings(self) -> list[TrackedFinding]:
         """List the findings on resources that are open or suppressed, or whose resource may return."""
         departed = (FindingState.REMOVED, FindingState.REPLACED)
-        # In release 0.4.0, the snapshot adopted an accepted value, and the finding had no observation.
+        # Without an observation, a scan cannot check whether an accepted value is still live.
         accepted = {finding.key for finding in self.suppressed if finding.evidence.observation}
         findings = {
             finding.key: finding

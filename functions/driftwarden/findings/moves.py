@@ -34,9 +34,6 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
     findings = {
         f.key: _close(f, moved[f.key], document) if f.key in moved else f for f in history.findings
     } | {finding.key: finding for finding in moved.values()}
-    # Release 0.4.0 stored an accepted finding without an observation, so no evidence names its key.
-    unobserved = {f.key for f in history.suppressed if not f.evidence.observation}
-    reported |= {key: f for f in document.findings if (key := document.get_key(f)) in unobserved}
     suppressed = [_move(f, reported[f.key], document) if f.key in reported else f for f in history.suppressed]
     renamed = {
         old.fingerprint: new.fingerprint for old, new in zip(history.suppressed, suppressed, strict=True)

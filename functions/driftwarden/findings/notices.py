@@ -26,9 +26,9 @@ def track_notices(before: FindingHistory, history: FindingHistory, evidence: Sca
     """Return the `history` after a scan with the scan's new notices queued for an alert."""
     reported = [*evidence.document.notices, *_iter_suppression_notices(evidence.document)]
     announced = {notice.fingerprint or notice.message for notice in history.active_notices}
-    # Release 0.4.0 had no notice for an acceptance below high.
+    # An acceptance is announced once, even if a scan in between could not compare its path.
     announced.update(f.fingerprint for f in before.suppressed if f.state is FindingState.ACCEPTED)
-    # Release 0.5.0 had none for a critical value that a rule names.
+    # Release 0.5.0 had no notice for a critical value that a rule names.
     announced.update(f.fingerprint for f in before.suppressed if f.level is SeverityLevel.CRITICAL)
     # The alert that closes a known finding announces that value.
     closing = (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED)

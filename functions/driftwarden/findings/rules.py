@@ -5,9 +5,9 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
-from pydantic import AliasChoices, Field
+from pydantic import Field
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.formatting.paths import format_path
@@ -18,7 +18,6 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRu
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
-from driftwarden.reports.document import Notice
 from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
 
@@ -49,10 +48,11 @@ class RuleRecord(FactRecord):
     exclusions: list[Exclusion] = Field(default=[])
     reminder_seconds: dict[SeverityLevel, int] = Field(default={})
     invalid_etag: str = ""
-    pending_notices: list[Notice] = Field(
-        default=[], validation_alias=AliasChoices("pendingNotices", "pending")
-    )
-    """Release 0.4.0 stored them as `pending`."""
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        """Return whether the record has unsent notices under their old name, where they would be missed."""
+        return bool(content.get("pending"))
 
     def find_changes(
         self, rules: Mapping[str, FileRule], history: FindingHistory | None

@@ -2,9 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final, Literal
-
-from pydantic import model_validator
+from typing import Any, Final, Literal
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -13,8 +11,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.findings.model import has_valid_keys
 from driftwarden.findings.sent import SentRecord
-from driftwarden.findings.stored_finding import StoredTrackedFinding
-from driftwarden.findings.upgrade import convert_findings
+from driftwarden.findings.stored_finding import StoredTrackedFinding, has_outdated_findings
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
 from driftwarden.reports.storage.corrupt import preserve_invalid
@@ -40,8 +37,6 @@ class UnsavedUpdates(ExtensibleModel):
     findings: tuple[StoredTrackedFinding, ...] = ()
     sent: SentRecord = SentRecord()
 
-    _convert = model_validator(mode="before")(convert_findings)
-
 
 NOTHING_UNSAVED: Final = UnsavedUpdates()
 
@@ -53,6 +48,10 @@ class _StoredLease(VersionedModel):
     expires_at: Timestamp
     partial: bool = False
     unsaved: UnsavedUpdates = NOTHING_UNSAVED
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        return has_outdated_findings(content.get("unsaved"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

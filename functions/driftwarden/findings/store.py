@@ -112,3 +112,18 @@ def load_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHi
         PublishError: s3:GetObject failed.
     """
     return locate_history(bucket, stack).load()
+
+
+def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredRecord[FindingHistory]:
+    """Load a history to show it to a person, to whom an outdated one must not look empty.
+
+    Raises:
+        PublishError: s3:GetObject failed, or the history is too old for this release.
+    """
+    stored = load_history(bucket, stack)
+    if stored.error and stored.error.condition == "outdated":
+        raise PublishError(
+            f"The finding history of {stack.name} {stored.error}. Upgrade the deployment, and run "
+            f"`driftwarden scan {stack.name}`. The scan keeps a copy, and starts a new history."
+        )
+    return stored

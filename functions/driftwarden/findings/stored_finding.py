@@ -85,3 +85,13 @@ def _build_schema(_source: Any, handler: GetCoreSchemaHandler) -> core_schema.Co
 
 StoredTrackedFinding = Annotated[TrackedFinding, GetPydanticSchema(_build_schema)]
 """The type of a finding in a Pydantic model."""
+
+
+def has_outdated_findings(content: Any) -> bool:
+    """Return whether unvalidated JSON has findings from before 0.5.0, which had no `revisions` or `sent`."""
+    if not isinstance(content, dict) or "sent" in content:
+        return False
+    findings = content.get("findings") or content.get("suppressed")
+    if not isinstance(findings, list):
+        return False
+    return any(isinstance(finding, dict) and "revisions" not in finding for finding in findings)

@@ -23,7 +23,7 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.fleet.organization import iter_active_accounts
 from driftwarden.fleet.report import FleetReport, StackRow, UnreadableSource, UnwatchedItem
 from driftwarden.fleet.rows import build_row, build_unscanned_row, mark_not_scanned
@@ -125,7 +125,7 @@ class StoredResults:
 
     def _load_history(self, stack: StackId) -> FindingHistory:
         """Load the history, and the latest report only if it has something that the history lacks."""
-        history = load_history(self._reports, stack).record
+        history = load_supported_history(self._reports, stack).record
         is_recent = self.modified[stack] - self._get_history_entry(stack)["LastModified"] <= _PUBLISH_TIME
         if history.last_scan and is_recent:
             return history

@@ -14,7 +14,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.reports.storage.s3 import ReportBucket
 
 
@@ -40,7 +40,7 @@ class StackFilter:
             if is_finding_id(query.name):
                 known_ids = set(paths)
                 for stack in self._select(query):
-                    known_ids.update(load_history(bucket, stack).record.findings_by_id)
+                    known_ids.update(load_supported_history(bucket, stack).record.findings_by_id)
                 complete_id(query.name, known_ids)
                 continue
             if self._find(query):

@@ -1,4 +1,4 @@
-"""This release reads the objects of all since 0.4.0. See also `test_upgrades.py` in `alerts` and `gate`."""
+"""This release reads the objects of all since 0.5.0. See also `test_upgrades.py` in `alerts` and `gate`."""
 
 from __future__ import annotations
 
@@ -143,8 +143,7 @@ def test_account_that_any_release_found_inaccessible_is_alerted_once(
         account.harness.s3.put_object(Bucket="reports", Key=key, Body=body)
     # The recorded alert is old, so its reminder is due.
     news = [alert["kind"] for alert in account.scan_all() if not alert["repeat"]]
-    # Release 0.4.0 did not record the problem, so it is announced once more.
-    assert news == (["account"] if release == "0.4.0" else [])
+    assert news == []
     assert not [key for key in account.harness.stored() if "/replaced/" in key]
     assert account.scan_all() == []
 

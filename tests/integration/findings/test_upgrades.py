@@ -8,7 +8,6 @@ import pytest
 
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
-from driftwarden.notifications.updates import list_updates
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
@@ -34,6 +33,25 @@ from tests.support.stored_objects import (
 
 SOURCES = [WatchedStack, WatchedCloudFormationStack]
 EDITS = {"Queue": 90, "Ssh": 1, "Admin": 1, "Cost": 1, "Function": 2}
+OLD_FINDING = {"logicalId": "Group", "state": "persisting", "alerted": {"level": "critical", "digest": "2f"}}
+RULES = "rules/state/cdkd%2F_driftwarden%2Fignore.toml.json"
+TOO_OLD = {
+    HISTORY: {"schemaVersion": 3, "stack": "Shop", "region": "us-east-1", "findings": [OLD_FINDING]},
+    LEASE: {
+        "schemaVersion": 1,
+        "scanId": "",
+        "expiresAt": "1970-01-01T00:00:00Z",
+        "unsaved": {"findings": [OLD_FINDING]},
+    },
+    RULES: {
+        "schemaVersion": 1,
+        "uri": "",
+        "changedAt": "",
+        "rules": {},
+        "pending": [{"kind": "rulesChanged"}],
+    },
+}
+"""Objects from before 0.5.0, which have today's `schemaVersion`."""
 ACCEPTED = ("Queue", "Admin")
 
 
@@ -181,13 +199,6 @@ def test_upgrade_keeps_findings_their_ages_and_acceptances(
     )
 
 
-def test_upgrade_does_not_page_for_a_known_critical_finding() -> None:
-    """Release 0.4.0 had no urgent topic, so its histories record nothing as sent there."""
-    history = FindingHistory.parse(load_objects("0.4.0", "cdkd")[HISTORY])
-    assert "critical" in {finding.level for finding in history.open_findings}
-    assert [update for update in list_updates(history, history.updated_at) if update.is_due] == []
-
-
 def test_scan_after_ignoring_is_quiet(stack: WatchedStack) -> None:
     stack.live["Ssh"] = 1
     stack.scan()
@@ -204,3 +215,37 @@ def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStac
     assert stack.scan() == []
     (finding,) = json.loads(stack.objects[LATEST])["findings"]
     assert finding["suppression"]["reason"] == "being migrated"
+
+
+@pytest.mark.parametrize("key", TOO_OLD)
+def test_scanner_keeps_a_copy_of_an_object_that_is_too_old(stack: WatchedStack, key: str) -> None:
+    body = stack.objects[key] = json.dumps(TOO_OLD[key]).encode()
+    stack.live["Ssh"] = 1
+    alerts = stack.scan()
+    (notice,) = (notice for alert in alerts for notice in alert["notices"])
+    (copy,) = (name for name, stored in stack.objects.items() if stored == body)
+    assert f"{key} is outdated" in notice["message"]
+    assert f"A copy is at s3://reports/{copy}" in notice["message"]
+    assert "critical" in {alert["severity"] for alert in alerts}
+    assert stack.scan() == []
+
+
+@pytest.mark.parametrize("command", ["status", "status {id}", "explain Shop", "explain {id}"])
+def test_command_says_what_to_do_about_a_history_that_is_too_old(stack: WatchedStack, command: str) -> None:
+    stack.live["Ssh"] = 1
+    (alert,) = stack.scan()
+    body = stack.objects[HISTORY] = json.dumps(TOO_OLD[HISTORY]).encode()
+    arguments = command.format(id=alert["leadingFinding"]).split()
+    result = invoke_cli_without_capsys(*arguments, "--reports-bucket", "reports")
+    assert "is outdated" in result.output
+    assert "driftwarden scan Shop" in " ".join(result.output.split())
+    assert stack.objects[HISTORY] == body
+
+
+@pytest.mark.parametrize("scenario", ["cdkd", "rule"])
+@pytest.mark.parametrize("release", RELEASES)
+def test_stored_findings_are_written_back_unchanged(release: str, scenario: str) -> None:
+    body = load_objects(release, scenario)[HISTORY]
+    written = FindingHistory.parse(body).to_json_bytes()
+    for name in ("findings", "suppressed"):
+        assert json.loads(written)[name] == json.loads(body)[name]

@@ -212,8 +212,8 @@ def test_histories_replace_a_missing_record(
 
 
 def test_upgrade_announces_only_what_the_last_release_had_not_seen(stack: WatchedStack) -> None:
-    stored = json.loads(load_objects("0.4.0", "cdkd")[HISTORY])
-    # The digest is the one that 0.4.0 stores for IGNORE_GROUP.
+    stored = json.loads(load_objects("0.5.0", "cdkd")[HISTORY])
+    # The digest is the one that 0.5.0 stores for IGNORE_GROUP.
     stored |= {"findings": [], "rules": {"207188037c0739fc460f4457f7d67a47": "ignore changes"}}
     stack.objects |= {HISTORY: json.dumps(stored).encode(), IGNORE_FILE: IGNORE_GROUP + TAG_RULE}
     del stack.objects[RECORD]

@@ -12,7 +12,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.latest import load_latest_report, load_report_at
@@ -87,7 +87,7 @@ def find_finding(
     if bucket is None:
         return StoredFinding(stack)
 
-    stored = load_history(bucket, stack)
+    stored = load_supported_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
     history = stored.record

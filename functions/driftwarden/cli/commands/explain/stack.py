@@ -19,7 +19,7 @@ from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
 from driftwarden.fleet.settings import ScannerSettings
@@ -74,7 +74,7 @@ def _explain(
     watched: WatchedStacks, stack: StackId, scanned: Mapping[StackId, datetime]
 ) -> Iterator[StyledLine]:
     target = watched.find_target(stack)
-    stored = load_history(watched.reports, stack)
+    stored = load_supported_history(watched.reports, stack)
     history = stored.record
     fleet = ""
     if isinstance(target, FleetScanTarget):

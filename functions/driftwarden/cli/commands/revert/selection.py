@@ -11,7 +11,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id, require_full_id
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.reports.storage.keys import HISTORIES
@@ -95,7 +95,7 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
     """Use the scanners' histories, because a requester may have no access to the stack's template."""
 
     def list_findings(stack: StackId) -> list[object]:
-        findings = load_history(bucket, stack).record.open_findings
+        findings = load_supported_history(bucket, stack).record.open_findings
         return [finding for finding in findings if contains_construct(path, finding.resource.construct_path)]
 
     found = search_stacks(stacks, path, list_findings)
