@@ -64,8 +64,11 @@ class _AuthorTracker:
             finding = self.update_author(finding)
         edits = [self._refresh_edit(finding, edit) for edit in finding.revisions.edits]
         is_recorded = finding.revisions.find_edit(finding.revisions.number) is not None
-        if not is_recorded and (created := self._create_edit(finding, edits)):
-            edits.append(created)
+        if not is_recorded:
+            created = self._create_edit(finding, edits)
+            if created:
+                edits.append(created)
+
         kept = tuple(replace(edit, can_wait=self._can_wait(edit)) for edit in edits[-MAX_EDITS:])
         return replace(finding, revisions=replace(finding.revisions, edits=kept))
 

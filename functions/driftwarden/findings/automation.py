@@ -1,5 +1,9 @@
 """Decides whether the unsent edits of a finding are news, or only the routine of a tool. No I/O.
 
+For example, a nightly job changes a table's capacity. Its first edit alerts. Its second edit alerts too, and
+calls the job's role a tool. Later edits by that role are routine, and only the weekly reminder counts them.
+A value that keeps returning without a known author is called switching, and its alerts pause as well.
+
 A revision without an `Edit`, such as a deploy or a revert, counts as someone else's change.
 """
 
@@ -185,9 +189,10 @@ class EditReview:
 
     def _judge_switch(self, edit: Edit) -> Verdict:
         sent = self._sent
-        if sent.level is None or not is_switching(sent.announced) or not self._is_anonymous(edit):
+        if not is_switching(sent.announced) or not self._is_anonymous(edit):
             return Verdict.NEWS
-        if not sent.level.is_at_least(edit.level) or not (edit.is_undo or edit.digest in sent.announced):
+        is_announced = edit.is_undo or edit.digest in sent.announced
+        if not is_announced or not sent.is_open_at_least(edit.level):
             return Verdict.NEWS
         if self._now >= shift_timestamp(self._unsent[-1].seen_at, SWITCH_WINDOW):
             return Verdict.NEWS

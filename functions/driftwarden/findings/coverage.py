@@ -1,8 +1,9 @@
 """Announces once that a scan no longer compares what an earlier scan did.
 
-For each resource, the history has a digest per declared path, marked as compared or not. Digests omit list
-indexes, because a deployment can reorder a list. A path was lost if its digest is now compared less often and
-uncompared more often, so neither a new declaration nor a removed one is a loss.
+For each resource, the history has a digest per declared path, marked as compared or not. For example,
+`+1a2b3c-4d5e6f` has one path of each kind. Digests omit list indexes, because a deployment can reorder a
+list. A path was lost if its digest is now compared less often and uncompared more often, so neither a new
+declaration nor a removed one is a loss.
 """
 
 from __future__ import annotations
@@ -44,10 +45,11 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
         return history
     if document.state and document.state.failed_status:
         return history  # The failure has its own notice. A loss that outlasts it is announced then.
-    # Another release can name other gaps. They are no loss unless the stack changed too.
-    is_only_upgrade = history.coverage_release != __version__ and history.revision == evidence.inputs.revision
-    before = {} if is_only_upgrade or document.destroyed else history.coverage
-    after = dict(before) if document.is_partial else {}
+    before = _get_comparable_coverage(history, evidence)
+    after: dict[str, str] = {}
+    if document.is_partial:
+        after = dict(before)
+
     notices: list[Notice] = []
     findings = group_by(document.findings, lambda finding: finding.logical_id)
     for resource in document.resources:
@@ -67,6 +69,15 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
     return history.add_notices(notices).model_copy(update=update)
 
 
+def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) -> Mapping[str, str]:
+    """Return the earlier coverage, or none if a difference from it would be no loss."""
+    # Another release can name other gaps. They are no loss unless the stack changed too.
+    is_only_upgrade = history.coverage_release != __version__ and history.revision == evidence.inputs.revision
+    if is_only_upgrade or evidence.document.destroyed:
+        return {}
+    return history.coverage
+
+
 def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
     """Return why paths were not compared, except for those that cannot be edited."""
     if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
@@ -77,12 +88,15 @@ def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, s
         is_confirmed = record.current_outputs and not overlaps(value.path, reasons)
         if not is_confirmed:
             reasons[value.path] = value.reason
-    return {
-        declared: reason
-        for path, reason in reasons.items()
-        if is_editable(record.resource_type, path)
-        if (declared := _find_declared(record.properties, path)) is not None
-    }
+
+    gaps = {}
+    for path, reason in reasons.items():
+        if not is_editable(record.resource_type, path):
+            continue
+        declared = _find_declared(record.properties, path)
+        if declared is not None:
+            gaps[declared] = reason
+    return gaps
 
 
 def _find_declared(value: Any, path: Path) -> Path | None:
@@ -90,7 +104,8 @@ def _find_declared(value: Any, path: Path) -> Path | None:
     for length, step in enumerate(path):
         if isinstance(value, str):
             return path[:length]
-        if (value := dict(_iter_children(value)).get(step)) is None and len(path) > 1:
+        value = dict(_iter_children(value)).get(step)
+        if value is None and len(path) > 1:
             return None
     return path
 
@@ -98,12 +113,17 @@ def _find_declared(value: Any, path: Path) -> Path | None:
 def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
     if isinstance(value, Mapping):
         return iter(value.items())
-    return enumerate(value if isinstance(value, list) else ())
+    if isinstance(value, list):
+        return enumerate(value)
+    return iter(())
 
 
 def _encode(record: ResourceState, gaps: Mapping[Path, str]) -> str:
-    parent = find_parent_type(record.resource_type)
-    collections = {collection.name: None for collection in parent.children} if parent else {}
+    """Return the marked digests of a resource's declared paths and child collections."""
+    collections = {}
+    if parent := find_parent_type(record.resource_type):
+        collections = {collection.name: None for collection in parent.children}
+
     marks = [_UNCOMPARED + _digest(path) for path in gaps]
     pending: list[tuple[Path, Any]] = [((), {**collections, **record.properties})]
     while pending:
@@ -115,16 +135,22 @@ def _encode(record: ResourceState, gaps: Mapping[Path, str]) -> str:
 
 
 def _digest(path: Path) -> str:
-    text = ".".join(step if isinstance(step, str) else "*" for step in path)
+    steps = []
+    for step in path:
+        if isinstance(step, str):
+            steps.append(step)
+        else:
+            steps.append("*")
+    text = ".".join(steps)
     return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
 
 
 def _is_lost(path: Path, before: str, after: str) -> bool:
     compared = _COMPARED + _digest(path)
     uncompared = _UNCOMPARED + _digest(path)
-    return after.count(compared) < before.count(compared) and after.count(uncompared) > before.count(
-        uncompared
-    )
+    has_fewer_compared = after.count(compared) < before.count(compared)
+    has_more_uncompared = after.count(uncompared) > before.count(uncompared)
+    return has_fewer_compared and has_more_uncompared
 
 
 def _iter_loss_notices(

@@ -1,4 +1,9 @@
-"""What a scan shows about the findings of a history. `snapshots/open_findings/` has proved their ends."""
+"""Answers what one scan shows about the findings of a history.
+
+A finding that a scan does not report has not always ended: its resource may have been unreadable. The scan
+proves ends in `scan/snapshots/open_findings/`. This module combines those proofs with the scan's gaps, rules
+and acceptances.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,7 @@ from typing import Any, Final
 from driftwarden.compare.path_index import PathIndex
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.findings import Finding, GapCause, Suppression, SuppressionKind
+from driftwarden.core.findings import Finding, GapCause, ResourceResult, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import (
@@ -97,16 +102,24 @@ class ScanEvidence:
             # A stack without any resource does not show what became of those that it had.
             is_listed = bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
             return is_listed or self.document.destroyed or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
-        is_read = resource.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)
-        if not is_read or (path and any(gap.hides(path) for gap in resource.gaps)):
+        return self._was_path_compared(resource, path)
+
+    def _was_path_compared(self, resource: ResourceResult, path: Path) -> bool:
+        if resource.outcome in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED):
+            return False
+        if path and any(gap.hides(path) for gap in resource.gaps):
             return False
         if resource.cause is NotComparedCause.READ_FAILED and not resource.list_gaps(GapCause.UNLISTED):
             return False
-        is_located = resource.cause in (
+
+        # If only a part was missed, the declaration shows whether the path is in that part.
+        has_partial_cause = resource.cause in (
             NotComparedCause.READ_FAILED,
             NotComparedCause.UNRESOLVED_TOKEN,
-        ) or any(gap.fixable for gap in resource.gaps)
-        if is_located and (record := self.inputs.records.get(logical_id)):
+        )
+        is_partly_compared = has_partial_cause or any(gap.fixable for gap in resource.gaps)
+        record = self.inputs.records.get(resource.logical_id)
+        if is_partly_compared and record:
             declared = _get_enclosing_value(record.properties, path)
             return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
         return resource.cause in (None, NotComparedCause.READ_FAILED)
@@ -131,8 +144,10 @@ class ScanEvidence:
 
     def find_routine(self, finding: TrackedFinding) -> Finding | None:
         """Return the routine change that the scan reports in place of a finding, if any."""
-        reported = self._find_reported(finding)
-        return next((other for other in reported if other.suppression and other.suppression.managed_by), None)
+        for other in self._find_reported(finding):
+            if other.suppression and other.suppression.managed_by:
+                return other
+        return None
 
     def find_end(self, finding: TrackedFinding) -> FindingEnd | None:
         """Return the end of an open or ignored finding that is now missing or suppressed, if it is proved."""
@@ -140,10 +155,12 @@ class ScanEvidence:
             return hidden
         if not self.was_compared(finding.logical_id):
             return None
-        if not finding.type or self.find_routine(finding):
+        if finding.is_scan_health or self.find_routine(finding):
             return FindingEnd(FindingState.RESOLVED)
-        removal = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
-        end = removal if self.document.destroyed else self.inputs.ends.get(finding.key)
+
+        end = self.inputs.ends.get(finding.key)
+        if self.document.destroyed:
+            end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
         if end is None or end == FindingEnd(FindingState.RESOLVED):
             return end
         if self.document.during_deployment or self._has_changing_owner(finding):
@@ -155,8 +172,11 @@ class ScanEvidence:
 
     def _find_hidden_end(self, finding: TrackedFinding) -> FindingEnd | None:
         """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
-        if finding.is_open and (role := self._find_replacing_role(finding)):
-            return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
+        if finding.is_open:
+            role = self._find_replacing_role(finding)
+            if role:
+                return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
+
         suppressions = self._find_suppressions(finding)
         for state, kind in _SUPPRESSIONS.items():
             if kind in suppressions:
@@ -175,7 +195,8 @@ class ScanEvidence:
     def _check_departure(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
         """A deployment can retain the resource that it removes or replaces, or fail to delete it."""
         note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
-        if (key := (finding.logical_id, finding.resource.physical_id)) not in self._deleted:
+        key = (finding.logical_id, finding.resource.physical_id)
+        if key not in self._deleted:
             self._deleted[key] = self.inputs.is_deleted(finding)
         if self._deleted[key]:
             return FindingEnd(end.state)
@@ -191,7 +212,9 @@ class ScanEvidence:
     def _is_absent(self, finding: TrackedFinding) -> bool:
         """Return whether a closed finding is unreported, and no gap that the user can clear could hide it."""
         resource = self._resources.get(finding.logical_id)
-        path = parse_path(finding.path) if resource and is_incomplete(resource) else ()
+        path: Path = ()
+        if resource and is_incomplete(resource):
+            path = parse_path(finding.path)
         is_reported = any(not other.suppression for other in self._find_reported(finding))
         return not is_reported and self.was_compared(finding.logical_id, path)
 
@@ -200,7 +223,9 @@ class ScanEvidence:
         record = self.inputs.records.get(finding.logical_id)
         stacks = self.inputs.other_stacks
         path = parse_path(finding.path)
-        owners = find_foreign_attachments(record, str(path[0]), stacks) if record and path else ()
+        if not record or not path:
+            return False
+        owners = find_foreign_attachments(record, str(path[0]), stacks)
         return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
 
     @cached_property
@@ -210,9 +235,11 @@ class ScanEvidence:
 
 def identify_value(finding: Finding) -> str:
     """Return the `TrackedFinding.digest` of a finding. The keyed hash tells masked values apart."""
-    return digest_live_value(finding.live) + (
-        finding.value_hash.partition(":")[2] if finding.is_masked else ""
-    )
+    digest = digest_live_value(finding.live)
+    if finding.is_masked:
+        _, _, keyed_hash = finding.value_hash.partition(":")
+        digest += keyed_hash
+    return digest
 
 
 def has_redacted_value(digest: str, finding: Finding) -> bool:
@@ -237,7 +264,12 @@ def _get_enclosing_value(value: Any, path: Path) -> Any:
 
 
 def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
-    """Return whether a value replaced another, and is open only because a rule awaits its author."""
+    """Return whether a value replaced another, and is open only because a rule awaits its author.
+
+    For example, a person sets a value, and a role that a rule trusts overwrites it. If event history lags,
+    a scan records the role's value as a revision. The scan that confirms the role then sees an unchanged
+    digest, but must still end the person's finding as overwritten.
+    """
     revisions = finding.revisions
     last = revisions.find_edit(revisions.number)
     previous = revisions.find_edit(revisions.number - 1)

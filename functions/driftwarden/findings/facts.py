@@ -1,4 +1,8 @@
-"""The stored objects from which alerts are sent, and the problems that they hold."""
+"""The stored objects from which alerts are sent.
+
+A fact is something that subscribers should know: a finding, a problem or a notice. A problem lasts, and its
+end is announced too, such as a denied region. A notice is sent once, such as a changed rule.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final, Literal, Self
@@ -116,9 +120,16 @@ def _continue_problem(previous: Problem | None, found: Problem) -> Problem:
         return found
     if previous.ended_at:
         return found.model_copy(update={"revision": previous.revision + 1})
-    # A step that is retried belongs to the same run.
-    runs = previous.runs + (found.run != previous.run) if previous.is_lost_watch else 1
-    revision = previous.revision + (found.severity.rank < previous.severity.rank)
+
+    runs = 1
+    if previous.is_lost_watch:
+        runs = previous.runs
+        if found.run != previous.run:  # A step that is retried belongs to the same run.
+            runs += 1
+
+    revision = previous.revision
+    if found.severity.rank < previous.severity.rank:
+        revision += 1
     return found.model_copy(
         update={"since": previous.since, "runs": max(runs, found.runs), "revision": revision}
     )

@@ -146,28 +146,31 @@ class FindingHistory(FactRecord, StackFieldsMixin):
 
     def is_open_or_unsent(self, finding: TrackedFinding) -> bool:
         """Return whether a finding is open, or a subscriber or sink has not received its end."""
-        sent = self.sent.alerts.get(finding.revisions.id)
-        revisions = finding.revisions
+        if finding.is_open:
+            return True
+
+        if values := finding.revisions.values:
+            sent = self.sent.alerts.get(finding.revisions.id)
+            if sent is None or sent.is_open or sent.revision < values[-1].revision:
+                return True
+
+        # Once a sink has received the end, its fingerprint is the finding's state.
         fingerprints = {sink[finding.key] for sink in self.sent.sinks.values() if finding.key in sink}
-        is_unsent = revisions.values and (
-            not sent or sent.level or sent.revision < revisions.values[-1].revision
-        )
-        return bool(finding.is_open or is_unsent or fingerprints - set(FindingState))
+        return not fingerprints.issubset(FindingState)
 
     def list_live_findings(self) -> list[TrackedFinding]:
         """List the findings on resources that are open or suppressed, or whose resource may return."""
         departed = (FindingState.REMOVED, FindingState.REPLACED)
         # Without an observation, a scan cannot check whether an accepted value is still live.
         accepted = {finding.key for finding in self.suppressed if finding.evidence.observation}
-        findings = {
-            finding.key: finding
-            for finding in (*self.findings, *self.suppressed, *self.open_findings)
-            if finding.is_open
-            or finding.state is FindingState.IGNORED
-            or finding.key in accepted
-            or (finding.closure.remains_live and finding.state in departed)
-        }
-        return [finding for finding in findings.values() if finding.type]
+
+        findings = {}
+        for finding in (*self.findings, *self.suppressed, *self.open_findings):
+            is_suppressed = finding.state is FindingState.IGNORED or finding.key in accepted
+            may_return = finding.closure.remains_live and finding.state in departed
+            if finding.is_open or is_suppressed or may_return:
+                findings[finding.key] = finding
+        return [finding for finding in findings.values() if not finding.is_scan_health]
 
     @property
     def open_findings(self) -> list[TrackedFinding]:

@@ -1,4 +1,4 @@
-"""Tracks how long a stack's scans have compared nothing."""
+"""Tracks lost watch: a stack that was compared before, but whose scans now compare nothing."""
 
 from typing import Final
 
@@ -21,9 +21,14 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
         return history
     is_unreadable = _has_read_nothing(document) and any(history.coverage.values())
     has_failed = bool(document.error) and not document.destroyed
-    count = history.failed_scans + 1 if is_unreadable or has_failed else 0
+    count = 0
+    if is_unreadable or has_failed:
+        count = history.failed_scans + 1
     history = history.model_copy(update={"failed_scans": count})
-    found = [_describe_problem(history, document)] if is_unreadable and count >= RUNS_BEFORE_URGENT else []
+
+    found = []
+    if is_unreadable and count >= RUNS_BEFORE_URGENT:
+        found.append(_describe_problem(history, document))
     return history.track_problems(found, lambda p: p.key == _KEY and not has_failed, document.finished_at)
 
 
@@ -41,12 +46,15 @@ def _is_unread(resource: ResourceResult) -> bool:
 
 
 def _describe_problem(history: FindingHistory, document: ScanReport) -> Problem:
+    first_gap = ""
+    if history.last_scan and history.last_scan.gaps:
+        first_gap = history.last_scan.gaps[0]
     return Problem(
         key=_KEY,
         kind="failed",
         severity=SeverityLevel.HIGH,
         summary="no resource can be read",
-        message="".join(history.last_scan.gaps[:1] if history.last_scan else ()),
+        message=first_gap,
         is_lost_watch=True,
         since=document.finished_at,
         runs=history.failed_scans,

@@ -22,47 +22,75 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
 
     A moved finding keeps its age and is not alerted again. Its old key is closed, for sinks and the log.
     """
-    reported = {
-        f.evidence.previous_key: f for f in document.findings if f.evidence and f.evidence.previous_key
-    }
-    # When masked paths are numbered anew, each number stays with its key.
-    taken = {f.key for f in history.open_findings if MASK in f.path}
-    reported = {
-        key: f for key, f in reported.items() if (new := document.get_key(f)) == key or new not in taken
-    }
-    moved = {f.key: _move(f, reported[f.key], document) for f in history.findings if f.key in reported}
-    findings = {
-        f.key: _close(f, moved[f.key], document) if f.key in moved else f for f in history.findings
-    } | {finding.key: finding for finding in moved.values()}
-    suppressed = [_move(f, reported[f.key], document) if f.key in reported else f for f in history.suppressed]
-    renamed = {
-        old.fingerprint: new.fingerprint for old, new in zip(history.suppressed, suppressed, strict=True)
-    }
-    notices = [
-        notice.model_copy(update={"fingerprint": renamed.get(notice.fingerprint, notice.fingerprint)})
-        for notice in history.active_notices
-    ]
+    reported = _index_by_previous_key(history, document)
+
+    findings = {finding.key: finding for finding in history.findings}
+    moved = {}
+    for old in history.findings:
+        if old.key in reported:
+            new = _move(old, reported[old.key], document)
+            moved[new.key] = new
+            findings[old.key] = _close(old, new, document)
+    # A finding that kept its key replaces its closed copy.
+    findings.update(moved)
+
+    suppressed = []
+    fingerprints = {}
+    for old in history.suppressed:
+        new = old
+        if old.key in reported:
+            new = _move(old, reported[old.key], document)
+        suppressed.append(new)
+        fingerprints[old.fingerprint] = new.fingerprint
+
+    notices = []
+    for notice in history.active_notices:
+        fingerprint = fingerprints.get(notice.fingerprint, notice.fingerprint)
+        notices.append(notice.model_copy(update={"fingerprint": fingerprint}))
+
     return history.model_copy(
         update={"findings": list(findings.values()), "suppressed": suppressed, "active_notices": notices}
     )
 
 
+def _index_by_previous_key(history: FindingHistory, document: ScanReport) -> dict[str, Finding]:
+    """Return the reported findings that continue a stored one, by the key of the stored one."""
+    reported = {}
+    for finding in document.findings:
+        if finding.evidence and finding.evidence.previous_key:
+            reported[finding.evidence.previous_key] = finding
+
+    # When masked paths are numbered anew, each number stays with its key.
+    masked_keys = {finding.key for finding in history.open_findings if MASK in finding.path}
+    for previous_key, finding in list(reported.items()):
+        key = document.get_key(finding)
+        if key != previous_key and key in masked_keys:
+            del reported[previous_key]
+    return reported
+
+
 def _move(finding: TrackedFinding, reported: Finding, document: ScanReport) -> TrackedFinding:
-    if (key := document.get_key(reported)) != finding.key:
-        path = format_path(reported.path)
-        finding = replace(finding, key=key, logical_id=reported.logical_id, path=path)
-    proof = reported.evidence
-    # A new key changes the hash of the same value.
-    if not proof or not (
-        proof.is_unchanged or (has_redacted_value(finding.digest, reported) and not proof.has_new_hash)
-    ):
+    key = document.get_key(reported)
+    if key != finding.key:
+        finding = replace(finding, key=key, logical_id=reported.logical_id, path=format_path(reported.path))
+    if not _has_same_value(finding, reported):
         return finding
-    current = finding.revisions.current
+
     moved = replace(finding, digest=identify_value(reported))
-    is_confirmed = current and current.digest == finding.digest
-    if not is_confirmed:
-        return moved
-    return restate_value(moved, digest=moved.digest)
+    current = finding.revisions.current
+    if current and current.digest == finding.digest:
+        return restate_value(moved, digest=moved.digest)
+    return moved
+
+
+def _has_same_value(finding: TrackedFinding, reported: Finding) -> bool:
+    """Return whether the live value is unchanged, although a new key or mask may have changed its digest."""
+    evidence = reported.evidence
+    if evidence is None:
+        return False
+    if evidence.is_unchanged:
+        return True
+    return has_redacted_value(finding.digest, reported) and not evidence.has_new_hash
 
 
 def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:

@@ -1,4 +1,8 @@
-"""Tracks notices across scans, so that each notice is alerted once."""
+"""Tracks notices across scans, so that each notice is alerted once.
+
+A notice is pending until it is sent. It is active while scans keep reporting its cause, such as an accepted
+critical finding. An active notice does not become pending again.
+"""
 
 from __future__ import annotations
 
@@ -25,39 +29,62 @@ _RECREATED: Final = Notice(kind=_DESTROYED.kind, message="The stack was deleted,
 def track_notices(before: FindingHistory, history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
     """Return the `history` after a scan with the scan's new notices queued for an alert."""
     reported = [*evidence.document.notices, *_iter_suppression_notices(evidence.document)]
-    announced = {notice.fingerprint or notice.message for notice in history.active_notices}
-    # An acceptance is announced once, even if a scan in between could not compare its path.
-    announced.update(f.fingerprint for f in before.suppressed if f.state is FindingState.ACCEPTED)
-    # Release 0.5.0 had no notice for a critical value that a rule names.
-    announced.update(f.fingerprint for f in before.suppressed if f.level is SeverityLevel.CRITICAL)
-    # The alert that closes a known finding announces that value.
-    closing = (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED)
-    known = {f.key: value.digest for f in before.findings if (value := f.revisions.current)}
-    announced.update(f"{f.key} {known.get(f.key)}" for f in history.findings if f.state in closing)
-    announced.update(_iter_further_values(before, history))
-    pending = [
-        *(
-            _RECREATED if n.kind == _DESTROYED.kind and not history.destroyed_at else n
-            for n in history.pending_notices
-        ),
-        *(n for n in reported if (n.fingerprint or n.message) not in announced),
-    ]
-    if history.destroyed_at and before.updated_at and not before.destroyed_at:
+    pending = _list_pending(before, history, reported)
+    active = _list_active(history, reported, evidence)
+    return history.model_copy(update={"pending_notices": pending, "active_notices": active})
+
+
+def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[Notice]) -> list[Notice]:
+    """List the unsent notices, most severe first."""
+    pending = []
+    for notice in after.pending_notices:
+        if notice.kind == _DESTROYED.kind and not after.destroyed_at:
+            pending.append(_RECREATED)
+        else:
+            pending.append(notice)
+
+    announced = _collect_announced(before, after)
+    pending.extend(notice for notice in reported if _identify(notice) not in announced)
+    if after.destroyed_at and before.updated_at and not before.destroyed_at:
         pending.append(_DESTROYED)
-    lasting = [notice for notice in reported if notice.kind in _LASTING_KINDS]
-    unchecked = {resource.logical_id for resource in evidence.document.uncompared}
-    unchecked.update(f.logical_id for f in evidence.document.findings if f.awaits_deployment)
-    lasting += (
-        n
-        for n in history.active_notices
-        if n.logical_id in unchecked or not evidence.was_compared(n.logical_id)
-    )
-    return history.model_copy(
-        update={
-            "pending_notices": sorted(dict.fromkeys(pending), key=lambda n: n.severity.rank)[:_MAX_PENDING],
-            "active_notices": list(dict.fromkeys(lasting)),
-        }
-    )
+    return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
+
+
+def _list_active(history: FindingHistory, reported: list[Notice], evidence: ScanEvidence) -> list[Notice]:
+    """List the lasting notices that the scan reported, and the earlier ones that it could not check."""
+    document = evidence.document
+    unchecked = {resource.logical_id for resource in document.uncompared}
+    unchecked.update(finding.logical_id for finding in document.findings if finding.awaits_deployment)
+
+    active = [notice for notice in reported if notice.kind in _LASTING_KINDS]
+    for notice in history.active_notices:
+        if notice.logical_id in unchecked or not evidence.was_compared(notice.logical_id):
+            active.append(notice)
+    return list(dict.fromkeys(active))
+
+
+def _identify(notice: Notice) -> str:
+    return notice.fingerprint or notice.message
+
+
+def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str]:
+    """Return the fingerprints and messages that need no further notice."""
+    announced = {_identify(notice) for notice in after.active_notices}
+    announced.update(_iter_further_values(before, after))
+
+    for finding in before.suppressed:
+        # These may have no active notice. A scan may have been unable to compare an accepted path, and
+        # release 0.5.0 had no notice for a critical value that a rule names.
+        if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:
+            announced.add(finding.fingerprint)
+
+    # The alert that closes a known finding announces that value.
+    known_values = {finding.key: finding.revisions.current for finding in before.findings}
+    for finding in after.findings:
+        value = known_values.get(finding.key)
+        if value and finding.state in (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED):
+            announced.add(f"{finding.key} {value.digest}")
+    return announced
 
 
 def _iter_further_values(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
@@ -93,9 +120,13 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
     suppression = finding.suppression
     if suppression and suppression.kind is SuppressionKind.ACCEPTANCE:
         return format_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
-    is_declared = suppression and suppression.kind is SuppressionKind.OTHER_STACK
-    if not level.is_at_least(SeverityLevel.CRITICAL if is_declared else SeverityLevel.HIGH):
+
+    threshold = SeverityLevel.HIGH
+    if suppression and suppression.kind is SuppressionKind.OTHER_STACK:
+        threshold = SeverityLevel.CRITICAL
+    if not level.is_at_least(threshold):
         return ""
+
     if suppression:
         # The alert about a rule announces the value that it names, but that alert does not page.
         is_announced = suppression.pins_value and level is not SeverityLevel.CRITICAL

@@ -2,6 +2,9 @@
 
 The conditional write that saves a scan's result also saves its events and their object names. A crash, a
 retry or a concurrent scan can therefore delay an event, but cannot lose or repeat it.
+
+`FindingHistory.logged` has a marker for each finding, such as `opened high:2fa855 1`: its last logged status,
+its severity and digest, and how many authors were logged. A different marker means that an event is due.
 """
 
 from __future__ import annotations
@@ -25,27 +28,46 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
         once_suppressed: Its `suppressed` findings before the last scan. Those that are gone have ended.
     """
     findings = {finding.key: finding for finding in close_if_destroyed(history).findings}
-    # A closed finding keeps its state, so only the `suppressed` list shows what becomes of it.
-    suppressed = {
-        f.key: replace(f, state=FindingState.RESOLVED, timeline=replace(f.timeline, since=history.updated_at))
-        for f in once_suppressed
-        if f.key in history.logged
-    } | {f.key: f for f in history.suppressed if not history.destroyed_at}
-    current = findings | suppressed | {key: f for key, f in findings.items() if f.is_open}
+    suppressed = _index_suppressed(history, once_suppressed)
+    still_open = {key: finding for key, finding in findings.items() if finding.is_open}
+
     logged = {}
-    lines = defaultdict(list)
-    for key, finding in current.items():
-        logged[key] = last = history.logged.get(key, "")
-        if finding.is_open or key in suppressed or not last or last.startswith(EventType.OPENED):
-            logged[key] = _format_marker(finding)
-            for time, event in _derive_events(finding, last, history.updated_at):
-                lines[time[:10]].append(_format_line(history, finding, time, event))
+    lines_by_day = defaultdict(list)
+    for key, finding in (findings | suppressed | still_open).items():
+        last = history.logged.get(key, "")
+        is_logged_as_closed = bool(last) and not last.startswith(EventType.OPENED)
+        if is_logged_as_closed and not finding.is_open and key not in suppressed:
+            logged[key] = last
+            continue
+        logged[key] = _format_marker(finding)
+        for time, event in _derive_events(finding, last, history.updated_at):
+            lines_by_day[time[:10]].append(_format_line(history, finding, time, event))
+
+    number = history.event_batches
+    if lines_by_day:
+        number += 1
     pending = dict(history.pending_events)
-    number = history.event_batches + bool(lines)
-    for day, body in ((day, "".join(group)) for day, group in lines.items()):
+    for day, lines in lines_by_day.items():
+        body = "".join(lines)
         # The digest keeps the name unique if the history, and with it the number, is lost.
-        pending[f"{day}/{number:08}-{hashlib.sha256(body.encode()).hexdigest()[:16]}"] = body
+        digest = hashlib.sha256(body.encode()).hexdigest()[:16]
+        pending[f"{day}/{number:08}-{digest}"] = body
     return history.model_copy(update={"logged": logged, "pending_events": pending, "event_batches": number})
+
+
+def _index_suppressed(
+    history: FindingHistory, once_suppressed: Sequence[TrackedFinding]
+) -> dict[str, TrackedFinding]:
+    """Return the suppressed findings by key. One that has left the list counts as resolved."""
+    # A closed finding keeps its state, so only the `suppressed` list shows what becomes of it.
+    suppressed = {}
+    for finding in once_suppressed:
+        if finding.key in history.logged:
+            timeline = replace(finding.timeline, since=history.updated_at)
+            suppressed[finding.key] = replace(finding, state=FindingState.RESOLVED, timeline=timeline)
+    if not history.destroyed_at:
+        suppressed.update({finding.key: finding for finding in history.suppressed})
+    return suppressed
 
 
 def _get_status(finding: TrackedFinding) -> EventType:
@@ -58,7 +80,9 @@ def _get_status(finding: TrackedFinding) -> EventType:
 
 def _format_marker(finding: TrackedFinding) -> str:
     """Format what the log says about a finding as `status content authors`."""
-    authors = bool(finding.attribution.who) + finding.attribution.author_corrections
+    authors = finding.attribution.author_corrections
+    if finding.attribution.who:
+        authors += 1
     return f"{_get_status(finding)} {finding.level}:{finding.digest} {authors}"
 
 
@@ -71,26 +95,54 @@ def _derive_events(finding: TrackedFinding, last: str, now: str) -> Iterator[tup
     is_same_value = last.split()[:2] == marker.split()[:2]
     if not last and not was_never_open:
         yield finding.timeline.first_seen, EventType.OPENED
-    if status is not EventType.OPENED:
-        accepted_at = finding.suppression.at if finding.suppression and status is EventType.ACCEPTED else ""
-        if not is_same_value:
-            time = now if is_same_status else finding.timeline.since
-            yield accepted_at if finding.timeline.first_seen <= accepted_at <= now else time, status
-    elif last and not is_same_value:
-        yield now, EventType.CHANGED if is_same_status else EventType.OPENED
-    elif last and last != marker and finding.attribution.who:
-        yield now, EventType.ATTRIBUTED
+    if status is EventType.OPENED and not last:
+        return
+
+    if is_same_value:
+        if status is EventType.OPENED and last != marker and finding.attribution.who:
+            yield now, EventType.ATTRIBUTED
+    elif status is not EventType.OPENED:
+        yield _get_closing_time(finding, now, is_same_status=is_same_status), status
+    elif is_same_status:
+        yield now, EventType.CHANGED
+    else:
+        yield now, EventType.OPENED
+
+
+def _get_closing_time(finding: TrackedFinding, now: str, *, is_same_status: bool) -> str:
+    """Return when a finding ended or was suppressed. An acceptance has its own time, if that is plausible."""
+    if finding.state is FindingState.ACCEPTED and finding.suppression:
+        accepted_at = finding.suppression.at
+        if finding.timeline.first_seen <= accepted_at <= now:
+            return accepted_at
+    if is_same_status:
+        return now
+    return finding.timeline.since
+
+
+def _build_details(history: FindingHistory, finding: TrackedFinding, event: EventType) -> dict[str, str]:
+    """Return the fields of an event that say who caused it, and why."""
+    suppression = finding.suppression
+    if event is EventType.ENDED:
+        return {"reason": _describe_end(history, finding)}
+    if event in (EventType.ACCEPTED, EventType.IGNORED):
+        if suppression is None:
+            return {}
+        return {"actor": suppression.by, "reason": suppression.reason, "expires": suppression.expires}
+    if who := finding.attribution.who:
+        return {"actor": who.summary}
+    return {}
+
+
+def _describe_end(history: FindingHistory, finding: TrackedFinding) -> str:
+    if history.destroyed_at:
+        return "the stack was destroyed"
+    if finding.suppression and finding.suppression.is_exception:
+        return "the suppressed difference is gone"
+    return finding.end_reason
 
 
 def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, event: EventType) -> str:
-    details = {"actor": finding.attribution.who.summary} if finding.attribution.who else {}
-    if event is EventType.ENDED:
-        was_exception = finding.suppression and finding.suppression.is_exception
-        reason = "the suppressed difference is gone" if was_exception else finding.end_reason
-        details = {"reason": "the stack was destroyed" if history.destroyed_at else reason}
-    elif event in (EventType.ACCEPTED, EventType.IGNORED):
-        cause = finding.suppression
-        details = {"actor": cause.by, "reason": cause.reason, "expires": cause.expires} if cause else {}
     return format_event(
         history.stack_id,
         occurred_at=time,
@@ -103,5 +155,5 @@ def _format_line(history: FindingHistory, finding: TrackedFinding, time: str, ev
         severity=finding.level,
         rule=finding.assessment.rule,
         owner=history.owner,
-        **details,
+        **_build_details(history, finding, event),
     )

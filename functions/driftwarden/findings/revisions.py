@@ -23,7 +23,9 @@ MAX_DEFERRAL: Final = timedelta(hours=1)
 def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFinding:
     """Return a finding that the scan reported, with a new revision if it opened, changed or got worse."""
     current = finding.revisions.current
-    is_known = current and current.digest == finding.digest and current.level.is_at_least(finding.level)
+    is_known = (
+        current is not None and current.digest == finding.digest and current.level.is_at_least(finding.level)
+    )
     if is_known or not finding.assessment.is_drift:
         return _revise(finding, pending_since="")
     if _may_be_deployment_step(finding, document) or (finding.assessment.awaits_deployment and not current):

@@ -64,17 +64,19 @@ class RuleRecord(FactRecord):
         """
         overrides = [key for key in self.rules if isinstance(rules.get(key), SeverityRule)]
         is_reordered = overrides != sorted(overrides, key=lambda key: rules[key].number)
-        earlier = history.rules if history else None
-        added = [
-            key
-            for key, rule in rules.items()
-            if key not in self.rules
-            or (is_reordered and key in overrides)
-            or (history and key in self.inherited and _is_new_to_stack(rule, history))
-        ]
-        known = {*self.seen, *(key[:_DIGEST_LENGTH] for key in rules)}
+
+        added = []
+        for key, rule in rules.items():
+            has_moved = is_reordered and key in overrides
+            was_missed = history is not None and key in self.inherited and _is_new_to_stack(rule, history)
+            if key not in self.rules or has_moved or was_missed:
+                added.append(key)
+
         removed = {key: text for key, text in self.rules.items() if key not in rules}
-        return added, removed | {key: text for key, text in (earlier or {}).items() if key not in known}
+        if history and history.rules:
+            known = set(self.add_seen(rules))
+            removed |= {digest: text for digest, text in history.rules.items() if digest not in known}
+        return added, removed
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
         """Return `seen` with the digests of these rule ids."""
@@ -88,9 +90,11 @@ def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHisto
     if inputs.rules is None:
         return history
     rules = [rule for rule in inputs.rules if fnmatchcase(document.stack, rule.stack)]
-    # A rule may still match a resource that this scan did not compare.
-    is_complete = not (document.is_partial or any(map(is_incomplete, document.resources)))
-    used = {*map(identify_rule, inputs.used_rules), *(() if is_complete else history.used_rules)}
+    used = {identify_rule(rule) for rule in inputs.used_rules}
+    if document.is_partial or any(map(is_incomplete, document.resources)):
+        # A rule may still match a resource that this scan did not compare.
+        used.update(history.used_rules)
+
     texts = {digest_rule(rule): inputs.redactor.sanitize_text(describe_rule(rule)) for rule in rules}
     return history.model_copy(update={"rules": texts, "used_rules": sorted(used)})
 
@@ -112,11 +116,10 @@ def _format_rule(rule: FileRule) -> str:
     """Stored histories have digests of this text, so it must not change."""
     if isinstance(rule, TrustedAccount):
         return f"trust account {rule.account}"
-    effect = (
-        f"rate {rule.rule or 'changes'} as {rule.level.value}"
-        if isinstance(rule, SeverityRule)
-        else IGNORE_EFFECT
-    )
+
+    effect = IGNORE_EFFECT
+    if isinstance(rule, SeverityRule):
+        effect = f"rate {rule.rule or 'changes'} as {rule.level.value}"
     if isinstance(rule, IgnoreRule) and rule.max_severity is not SeverityLevel.CRITICAL:
         effect += f" up to {rule.max_severity}"
     if isinstance(rule, IgnoreRule) and rule.by:

@@ -14,6 +14,7 @@ from driftwarden.findings.automation import awaits_author, is_switching
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.reports.document import ScanReport
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
 SLOTS_PER_REGION: Final = 4
@@ -33,52 +34,70 @@ def is_scan_due(history: FindingHistory, revision: str, now: str) -> bool:
         revision: The stack's current revision; empty if unknown.
         now: Current time (ISO 8601).
     """
-    if not revision or revision != history.revision or not history.scanned_at or history.services is None:
+    is_unchanged = bool(revision) and revision == history.revision
+    if not is_unchanged or not history.scanned_at or history.services is None:
         return True
-    return (
-        _get_day_number(history, history.scanned_at) != _get_day_number(history, now)
-        or any(_needs_confirmation(history, finding) for finding in history.findings)
-        or any(_needs_author_lookup(history, finding) for finding in history.findings)
-        or any(not problem.ended_at for problem in history.problems)
-        or "" < history.expires_on < now[:10]
-        or "" < history.recheck_at <= now
-        # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
-        or any(
-            not f.type and (f.logical_id == SCAN_FAILURE_ID or f.timeline.since >= history.scanned_at)
-            for f in history.open_findings
-        )
-    )
+    if _get_day_number(history, history.scanned_at) != _get_day_number(history, now):
+        return True
+    if history.expires_on and history.expires_on < now[:10]:
+        return True
+    if history.recheck_at and history.recheck_at <= now:
+        return True
+    if any(not problem.ended_at for problem in history.problems):
+        return True
+    return any(_needs_scan(history, finding) for finding in history.findings)
 
 
 def track_schedule(before: FindingHistory, after: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
     """Return `after` with the fields that decide when the stack is scanned next."""
     document = evidence.document
     inputs = evidence.inputs
-    update: dict[str, object]
+
+    update: dict[str, object] = {"quiet_scans": 0}
     if not document.is_partial:
-        expiries = [
-            *(str(rule.expires or "") for rule in inputs.rules or ()),
-            *(item.expires for items in inputs.acceptances.values() for item in items),
-        ]
-        update = {
-            "revision": inputs.revision,
-            "expires_on": min((day for day in expiries if day >= document.started_at[:10]), default=""),
-            "services": dict(inputs.services),
-            "quiet_scans": 0,
-        }
+        update["revision"] = inputs.revision
+        update["expires_on"] = _find_next_expiry(evidence)
+        update["services"] = dict(inputs.services)
     elif inputs.services:
-        update = {"services": {**(before.services or {}), **inputs.services}, "quiet_scans": 0}
+        update["services"] = {**(before.services or {}), **inputs.services}
+    elif _has_news(before, after):
+        update["quiet_scans"] = before.quiet_scans
     else:
-        update = {"quiet_scans": before.quiet_scans + (not _has_news(before, after))}
-    if not document.error and (inputs.services or not document.is_partial):
+        update["quiet_scans"] = before.quiet_scans + 1
+
+    is_event_scan = document.is_partial and not inputs.services
+    if not document.error and not is_event_scan:
         update["waiting_event"] = ""
-    # An edit that could not be read must not wait for the daily scan.
-    reasons = [resource.reason for resource in document.resources if is_incomplete(resource)]
-    is_retry = before.scanned_at and not before.revision
-    is_unread = reasons if document.is_partial else is_retry and any(map(_TEMPORARY_FAILURE.search, reasons))
-    if is_unread or document.during_deployment or not inputs.revision:
-        update["revision"] = ""
+    if _may_have_missed_edit(before, document) or document.during_deployment or not inputs.revision:
+        update["revision"] = ""  # The next run scans the whole stack.
     return after.model_copy(update=update)
+
+
+def _find_next_expiry(evidence: ScanEvidence) -> str:
+    """Return the last day of the rule or acceptance that expires next, or ""."""
+    days = [str(rule.expires) for rule in evidence.inputs.rules or () if rule.expires]
+    for acceptances in evidence.inputs.acceptances.values():
+        days.extend(acceptance.expires for acceptance in acceptances)
+    today = evidence.document.started_at[:10]
+    return min((day for day in days if day >= today), default="")
+
+
+def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
+    """Return whether a failed read may hide a recent edit, which must not wait for the daily scan."""
+    reasons = [resource.reason for resource in document.resources if is_incomplete(resource)]
+    if document.is_partial:
+        return bool(reasons)
+    is_retry = bool(before.scanned_at) and not before.revision
+    return is_retry and any(map(_TEMPORARY_FAILURE.search, reasons))
+
+
+def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:
+    if _needs_confirmation(history, finding) or _needs_author_lookup(history, finding):
+        return True
+    if finding.is_open and finding.is_scan_health:
+        # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
+        return finding.logical_id == SCAN_FAILURE_ID or finding.timeline.since >= history.scanned_at
+    return False
 
 
 def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> bool:
@@ -101,7 +120,7 @@ def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
         return True
     known = {(f.key, f.digest, f.is_open) for f in before.findings}
     for finding in after.findings:
-        if finding.type and (finding.key, finding.digest, finding.is_open) not in known:
+        if not finding.is_scan_health and (finding.key, finding.digest, finding.is_open) not in known:
             sent = after.sent.alerts.get(finding.revisions.id)
             if sent is None or not is_switching(sent.announced):
                 return True
@@ -110,8 +129,8 @@ def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
 
 def _get_day_number(history: FindingHistory, timestamp: str) -> float:
     """Count days that start at a time derived from the stack, which spreads the scans over the day."""
-    region, stack = (
-        zlib.crc32(ascii(key).encode()) for key in ((history.account, history.region), history.stack)
-    )
     day = FULL_SCAN_INTERVAL.total_seconds()
-    return (parse_timestamp(timestamp).timestamp() + region + stack * day / SLOTS_PER_REGION) // day
+    region_offset = zlib.crc32(ascii((history.account, history.region)).encode())
+    slot = zlib.crc32(ascii(history.stack).encode())
+    seconds = parse_timestamp(timestamp).timestamp() + region_offset + slot * day / SLOTS_PER_REGION
+    return seconds // day

@@ -1,6 +1,6 @@
 """What subscribers and sinks have received. Only `notifications` writes it, and no finding depends on it."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import Field, model_validator
@@ -19,7 +19,7 @@ class SentAlert:
 
     Attributes:
         revision: The revision that it described.
-        level: The severity; None if it said that the finding or problem has ended.
+        level: The severity; None for an end or a notice. Use `is_open` to tell.
         digest: See `TrackedFinding`.
         tool_role: The role that this or an earlier alert about the finding called automation.
         announced: The digests of the values in recent alerts, while none of them had an author.
@@ -42,6 +42,14 @@ class SentAlert:
     def is_open(self) -> bool:
         """Whether it said that the finding or problem is open."""
         return self.level is not None
+
+    def as_ended(self) -> Self:
+        """Return the alert as one that needs no reminder, and no message about an end."""
+        return replace(self, level=None)
+
+    def is_open_at_least(self, level: SeverityLevel) -> bool:
+        """Return whether it said that the finding is open, with this severity or a higher one."""
+        return self.level is not None and self.level.is_at_least(level)
 
 
 class ReminderCounts(ExtensibleModel):

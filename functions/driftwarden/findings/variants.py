@@ -24,11 +24,13 @@ def digest_variant(finding: Finding, document: ScanReport) -> str:
     text = format_json([finding.path, finding.live])
     for name in sorted(filter(None, names), key=len, reverse=True):
         if name in text:
+            # Only where no letter or digit adjoins it: `Shop` in `Shop-logs`, but not in `Shopping`.
             text = re.sub(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])", "*", text)
     return digest_live_value(text)[:16]
 
 
 def list_other_accounts(finding: Finding, own: str) -> tuple[str, ...]:
     """Return the first account ids that only the live value names, other than `own`."""
-    live, expected = (set(_ACCOUNT_ID.findall(format_json(v))) for v in (finding.live, finding.expected))
+    live = set(_ACCOUNT_ID.findall(format_json(finding.live)))
+    expected = set(_ACCOUNT_ID.findall(format_json(finding.expected)))
     return tuple(sorted(live - expected - {own})[:_MAX_OTHER_ACCOUNTS])
