@@ -20,9 +20,9 @@ from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.fleet.alert_state import AlertState, locate_alert_state, parse_stack_paths
 from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import StackRow
-from driftwarden.notifications.causes import Hold, compute_id, format_topic, is_metadata
-from driftwarden.notifications.delivery import claim_record
-from driftwarden.notifications.policy import CAUSE_INTERVAL, WEEK, find_due_reminders
+from driftwarden.notifications.causes import Hold, Update, compute_id, format_topic, is_metadata
+from driftwarden.notifications.claims import claim_record
+from driftwarden.notifications.policy import CAUSE_INTERVAL, WEEK, Situation, find_due_reminders
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
 from runtime.function import log_error, logger
@@ -53,45 +53,82 @@ def send_run_alerts(
     sender.send_rule_changes()
     state = claim_record(state, now, takes_over=True) or state
     owners = {row.stack_id: sender.find_owner(row.stack_id, row.owner) for row in rows}
+
     known = {*previous, *(member.stack_id for member in inventory.destroyed)}
-    due = [*(row.stack_id for row in rows if row.alert_due), *sorted(known - owners.keys())]
+    departed = known - owners.keys()
+    due = [row.stack_id for row in rows if row.alert_due]
+    due += sorted(departed)
     due += sorted(parse_stack_paths((*record.unsent_stacks, *record.waiting_stacks)))
     due += _list_incident_stacks(state.record, rows)
-    updates = [*list_updates(state.record, now, routes=sender.routes), *sender.load_updates(due)]
-    items = [(owners[row.stack_id], period, at) for row in rows for period, at in row.alerted_at.items()]
-    items += ((update.owner, update.period, update.status.at) for update in updates if update.period)
-    # A rule file that sets `every-scan` reminds of more than the rows show.
-    reminded = {owner for _, owner in find_due_reminders(items, state.record.sent, sender.situation)}
-    is_every_scan = not all(sender.situation.reminders.values())
+
+    updates = list_updates(state.record, now, routes=sender.routes)
+    updates += sender.load_updates(due)
+    reminded = _find_reminded_owners(sender.situation, state.record, rows, owners, updates)
     updates += sender.load_updates(
-        row.stack_id for row in rows if row.levels and (is_every_scan or owners[row.stack_id] in reminded)
+        row.stack_id for row in rows if row.levels and owners[row.stack_id] in reminded
     )
-    gone = {row.stack_id for row in rows if row.destroyed_at}
+    if not state.is_saved:
+        # Without the stored state, every run would repeat the reminders.
+        updates = [update for update in updates if update.change != "open"]
+
+    destroyed = {row.stack_id for row in rows if row.destroyed_at}
     situation = replace(
         sender.situation,
         run_started=inventory.listed_at,
         initial_stacks=parse_stack_paths(record.initial_stacks) & owners.keys(),
-        watched_stacks=owners.keys() - gone,
-        short_lived={
-            member.stack_id
-            for member in (*(m for m in inventory.members if m.stack_id in gone), *inventory.destroyed)
-            if member.appeared_at and not has_elapsed(member.appeared_at, now, WEEK)
-        },
-        open_metadata={
-            (owners[row.stack_id], format_topic(finding.type, finding.path))
-            for row in rows
-            for finding in (() if row.destroyed_at else row.findings)
-            if is_metadata(finding.rule, finding.severity)
-        },
+        watched_stacks=owners.keys() - destroyed,
+        short_lived=_find_short_lived(inventory, destroyed, now),
+        open_metadata=_collect_open_metadata(rows, owners),
     )
     unscanned = {row.stack_id for row in rows if row.resources is None}
 
     def end_inventory(after: AlertState, failed: Collection[StackId]) -> AlertState:
+        """Keep a stack for the next inventory only if its first findings have not been sent."""
         pending = (stack for stack in situation.initial_stacks if stack in unscanned or stack in failed)
         return after.model_copy(update={"initial_stacks": sorted(map(build_stack_path, pending))})
 
-    # Without the stored state, every run would repeat the reminders.
-    sender.send(state, (u for u in updates if state.is_saved or u.change != "open"), situation, end_inventory)
+    sender.send(state, updates, situation, end_inventory)
+
+
+def _find_reminded_owners(
+    situation: Situation,
+    state: AlertState,
+    rows: Sequence[StackRow],
+    owners: Mapping[StackId, str],
+    updates: Sequence[Update],
+) -> set[str]:
+    """Return the owners who may get a reminder now, so that all their open findings must be loaded."""
+    # The interval zero is `every-scan`, which reminds of more than the rows show.
+    if timedelta() in situation.reminders.values():
+        return set(owners.values())
+
+    items = [(update.owner, update.period, update.status.at) for update in updates if update.period]
+    for row in rows:
+        for period, alerted_at in row.alerted_at.items():
+            items.append((owners[row.stack_id], period, alerted_at))
+    return {owner for _, owner in find_due_reminders(items, state.sent, situation)}
+
+
+def _find_short_lived(inventory: StackInventory, destroyed: Collection[StackId], now: str) -> set[StackId]:
+    """Return the deleted stacks that appeared less than a week ago."""
+    deleted = [member for member in inventory.members if member.stack_id in destroyed]
+    short_lived = set()
+    for member in (*deleted, *inventory.destroyed):
+        if member.appeared_at and not has_elapsed(member.appeared_at, now, WEEK):
+            short_lived.add(member.stack_id)
+    return short_lived
+
+
+def _collect_open_metadata(rows: Sequence[StackRow], owners: Mapping[StackId, str]) -> set[tuple[str, str]]:
+    """Return the owner and `Cause.topic` of each open finding about a tag or a description."""
+    found = set()
+    for row in rows:
+        if row.destroyed_at:
+            continue
+        for finding in row.findings:
+            if is_metadata(finding.rule, finding.severity):
+                found.add((owners[row.stack_id], format_topic(finding.type, finding.path)))
+    return found
 
 
 def _list_incident_stacks(state: AlertState, rows: Sequence[StackRow]) -> list[StackId]:
@@ -114,18 +151,18 @@ def send_requested_alerts(batch: Mapping[str, Any], environment: FleetEnvironmen
             requests.append(AlertRequest.model_validate_json(record["body"]))
         except ValidationError:
             logger.warning("Dropped an invalid SQS message", extra={"messageId": record.get("messageId")})
-    by_fleet = group_by((r for r in requests if r.fleet in environment.settings), lambda r: r.fleet)
-    senders = [
-        _send_requested(
-            AlertRequest(
-                fleet=fleet,
-                stacks=sorted({path for request in own for path in request.stacks}),
-                has_rule_changes=any(request.has_rule_changes for request in own),
-            ),
-            environment,
+
+    senders = []
+    for fleet, own in group_by(requests, lambda request: request.fleet).items():
+        if fleet not in environment.settings:
+            continue
+        merged = AlertRequest(
+            fleet=fleet,
+            stacks=sorted({path for request in own for path in request.stacks}),
+            has_rule_changes=any(request.has_rule_changes for request in own),
         )
-        for fleet, own in by_fleet.items()
-    ]
+        senders.append(_send_requested(merged, environment))
+
     for sender in senders:
         sender.raise_errors()
     return {"requests": len(requests)}
@@ -141,13 +178,17 @@ def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> Fle
     if request.has_rule_changes:
         sender.send_rule_changes()
     state, error = locate_alert_state(bucket, request.fleet).store_facts(lambda unchanged: unchanged)
-    sender.errors += [log_error(error)] if error else []
-    if not (claimed := claim_record(state, now)):
+    if error:
+        sender.errors.append(log_error(error))
+    claimed = claim_record(state, now)
+    if claimed is None:
         queue_alerts(get_default_clients(), queue, request, _RETRY_DELAY)
         return sender
     stacks = parse_stack_paths((*request.stacks, *claimed.record.waiting_stacks))
     updates = sender.load_updates(sorted(stacks.intersection(m.stack_id for m in inventory.members)))
     outcome = sender.send(claimed, updates, replace(sender.situation, is_run=False))
+
+    # Request another delivery for the time when the first held cause may be sent again.
     if causes := {update.cause for update in outcome.held if update.hold is Hold.SAME_CAUSE}:
         sent_at = min(claimed.record.sent.recent_causes[compute_id(*cause)] for cause in causes)
         delay = parse_timestamp(sent_at) + CAUSE_INTERVAL - parse_timestamp(now)

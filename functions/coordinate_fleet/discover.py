@@ -18,12 +18,11 @@ from coordinate_fleet.sender import FleetSender
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
-from driftwarden.fleet.inventory import MemberAccounts, build_scan_request
+from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory, build_scan_request
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.updates import list_updates
@@ -47,27 +46,28 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     accounts, listings, marks = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, accounts)
     rules = record_rule_file(event, environment)
-    exclusions = drop_expired((rules or previous).exclusions, datetime.now(UTC))
-    # A stack that another scanner took over has not been removed, and neither has an excluded one.
-    known = (*previous.members, *previous.excluded)
-    is_excluded = group_by(
-        (m for m in known if not precedence.skips(m.stack_id, m.state_bucket, m.state_prefix)),
-        lambda member: bool(find_exclusion(exclusions, member.stack_id)),
-    )
+    # If the rule file is unavailable, the settings of the previous run still apply.
+    rule_settings = rules or previous
+    exclusions = drop_expired(rule_settings.exclusions, datetime.now(UTC))
+
     selection = {key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet}
     listed_at = format_timestamp(parse_timestamp(event.started))
+    appeared_at = listed_at
+    if selection != previous.selection:
+        appeared_at = ""  # A stack that only another selection adds is not new.
+
+    watched, excluded = _divide_known_stacks(previous, precedence, exclusions)
+    selected = {
+        source: _omit_skipped(precedence, exclusions, source, found) for source, found in listings.items()
+    }
     changes = refresh_inventory(
-        {source: _omit_skipped(precedence, exclusions, source, found) for source, found in listings.items()},
-        previous.model_copy(update={"members": is_excluded.get(False, [])}),
-        accounts,
-        # A stack that only another selection adds is not new.
-        listed_at if selection == previous.selection else "",
+        selected, previous.model_copy(update={"members": watched}), accounts, appeared_at
     )
     update = {
         "marks": marks,
         "exclusions": exclusions,
-        "reminder_seconds": (rules or previous).reminder_seconds,
-        "excluded": is_excluded.get(True, []),
+        "reminder_seconds": rule_settings.reminder_seconds,
+        "excluded": excluded,
         "listed_at": listed_at,
         "selection": selection,
     }
@@ -80,6 +80,25 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     bucket.put(build_fleet_key(name, "inventory.json"), inventory.to_json_bytes())
     logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
     return {"found": sum(map(len, groups)), "bucket": bucket.name, "regions": regions_key}
+
+
+def _divide_known_stacks(
+    previous: StackInventory, precedence: Precedence, exclusions: Sequence[Exclusion]
+) -> tuple[list[FleetMember], list[FleetMember]]:
+    """Return the stacks of the previous run that are watched now, and those that are excluded.
+
+    Only a watched stack can count as removed. One that another scanner took over is in neither list.
+    """
+    watched = []
+    excluded = []
+    for member in (*previous.members, *previous.excluded):
+        if precedence.skips(member.stack_id, member.state_bucket, member.state_prefix):
+            continue
+        if find_exclusion(exclusions, member.stack_id):
+            excluded.append(member)
+        else:
+            watched.append(member)
+    return watched, excluded
 
 
 def _store_problems(
@@ -102,15 +121,19 @@ def _build_precedence(
 ) -> Precedence:
     preceding = (event.model_copy(update={"fleet": fleet}) for fleet in event.preceding_fleets)
     sources = [source for other in preceding for source in resolve_sources(other, environment, accounts)]
-    return Precedence(event.listed_stacks, sources, environment.own_reader_arn.split(":")[4])
+    return Precedence(event.listed_stacks, sources, environment.own_account)
 
 
 def _omit_skipped(
     precedence: Precedence, exclusions: Sequence[Exclusion], source: StateSource, listing: StackListing
 ) -> StackListing:
-    skips = partial(precedence.skips, bucket=source.state_bucket, prefix=source.state_prefix)
-    stacks = (StackId.from_ref(ref, source.account) for ref in listing.refs)
-    return replace(listing, refs=[s.ref for s in stacks if not (skips(s) or find_exclusion(exclusions, s))])
+    refs = []
+    for ref in listing.refs:
+        stack = StackId.from_ref(ref, source.account)
+        is_skipped = precedence.skips(stack, source.state_bucket, source.state_prefix)
+        if not is_skipped and not find_exclusion(exclusions, stack):
+            refs.append(stack.ref)
+    return replace(listing, refs=refs)
 
 
 def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence[Sequence[DueScan]]) -> str:
@@ -126,12 +149,13 @@ def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence
     def write_group(number: int) -> dict[str, Any]:
         group = groups[number]
         folder = f"{group[0].member.account}/{number}"
-        scans = (
-            build_scan_request(event.name, scan.member.stack_id)
-            | {"deadline": deadline}
-            | ({"services": scan.services} if scan.services else {})
-            for scan in group
-        )
+        scans = []
+        for scan in group:
+            request: dict[str, Any] = build_scan_request(event.name, scan.member.stack_id)
+            request["deadline"] = deadline
+            if scan.services:
+                request["services"] = scan.services
+            scans.append(request)
         key = _put_lines(bucket, build_key(f"{folder}/stacks.jsonl"), scans)
         return {"bucket": bucket.name, "key": key, "results": build_key(f"{folder}/results")}
 

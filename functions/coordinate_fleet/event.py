@@ -17,6 +17,11 @@ class FleetEnvironment(DeploymentEnvironment):
 
     own_reader_arn: str = Field(alias="OWN_READER_ARN", pattern=r"^arn:[^:]+:iam::\d{12}:role/.+$")
 
+    @property
+    def own_account(self) -> str:
+        """The id of the deployment's account."""
+        return self.own_reader_arn.split(":")[4]
+
 
 class FleetEvent(BaseModel):
     """One step of a fleet run.

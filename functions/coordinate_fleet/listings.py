@@ -1,7 +1,8 @@
 """Lists a fleet's accounts and their stacks, and reads their event history.
 
 One invocation cannot list every region of hundreds of accounts. For such a fleet, the steps `accounts` and
-`list` run first and store their results, which `discover` then reads.
+`list` run first and store their results, which `discover` then reads. A shard is the part of the accounts
+that one `list` step handles. Marks record which services had writes (see `scan/cloudtrail/marks.py`).
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from pydantic import TypeAdapter
 
@@ -59,14 +60,19 @@ class _Shard:
     marks: list[RegionMarks]
 
 
+class _Location(NamedTuple):
+    account: str
+    region: str
+
+
 def store_accounts(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
     """List and store the organization's accounts, and return the numbers of the `shards` to list."""
     bucket = environment.bucket
-    accounts = _list_accounts(event, environment, load_inventory(bucket, event.name)[0])
+    previous, _ = load_inventory(bucket, event.name)
+    accounts = _list_accounts(event, environment, previous)
     bucket.put(build_run_key(event.name, event.run, "accounts.json"), accounts.model_dump_json().encode())
-    count = math.ceil(
-        len({s.account for s in resolve_sources(event, environment, accounts)}) / _ACCOUNTS_PER_SHARD
-    )
+    account_ids = {source.account for source in resolve_sources(event, environment, accounts)}
+    count = math.ceil(len(account_ids) / _ACCOUNTS_PER_SHARD)
     return {"shards": list(range(min(count, _MAX_SHARDS)))}
 
 
@@ -75,7 +81,8 @@ def store_listings(event: FleetEvent, environment: FleetEnvironment) -> dict[str
     bucket = environment.bucket
     accounts = _load_accounts(bucket, event)
     sources = _select_shard(resolve_sources(event, environment, accounts), event, event.shard)
-    shard = _read_shard(event, sources, load_inventory(bucket, event.name)[0])
+    previous, _ = load_inventory(bucket, event.name)
+    shard = _read_shard(event, sources, previous)
     body = TypeAdapter(_Shard).dump_json(shard)
     bucket.put(build_run_key(event.name, event.run, f"listings/{event.shard}.json"), body)
     return {}
@@ -109,7 +116,7 @@ def resolve_sources(
 ) -> list[StateSource]:
     """Return the fleet's state sources, using this account's reader role where none is configured."""
     return [
-        source if source.role_arn else replace(source, role_arn=environment.own_reader_arn)
+        replace(source, role_arn=source.role_arn or environment.own_reader_arn)
         for source in build_fleet_sources(event.fleet, accounts.get_roles)
     ]
 
@@ -135,7 +142,9 @@ def create_discovery_clients(role_arn: str | None, fleet: str, timeout: float = 
 def create_organization_clients(event: FleetEvent, environment: FleetEnvironment) -> Clients:
     """Return clients that list the organization's accounts."""
     session_name = build_session_name("discover", event.name)
-    assumed = assume_organization_role(session_name, logger.warning) if event.watched_parents else None
+    assumed = None
+    if event.watched_parents:
+        assumed = assume_organization_role(session_name, logger.warning)
     return assumed or create_discovery_clients(environment.own_reader_arn, event.name)
 
 
@@ -146,7 +155,8 @@ def _list_accounts(
     accounts = refresh_accounts(
         event.watched_parents, list_roles, previous.accounts, datetime.now(UTC), redactor.sanitize_text
     )
-    if (organization := event.fleet.get("organization_id")) and not accounts.failures:
+    organization = event.fleet.get("organization_id")
+    if organization and not accounts.failures:
         try:
             # A fleet that is limited to some units still sends data to others, such as the log archive.
             _store_members(environment.bucket, accounts.get_roles(organization) or list_roles(organization))
@@ -186,10 +196,10 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
         return replace(listing, problems=problems, invalid=redact_message(listing.invalid))
 
     listings = map_concurrently(list_source, sources)
+    if not event.settings.is_frequent:
+        return _Shard(listings, marks=[])
     found = dict(zip(sources, listings, strict=True))
-    return _Shard(
-        listings, _read_marks(event, found, previous, deadline) if event.settings.is_frequent else []
-    )
+    return _Shard(listings, _read_marks(event, found, previous, deadline))
 
 
 def _read_marks(
@@ -201,31 +211,29 @@ def _read_marks(
     clients = {s.account: create_discovery_clients(s.role_arn, event.name, timeout) for s in listings}
     # The keys in a state bucket name any region. Without marks, its stacks are scanned fully.
     known = set(get_default_clients().list_known_regions("cloudtrail"))
-    places = {
-        (source.account, name)
-        for source, listing in listings.items()
-        for region in known.intersection(ref.region for ref in listing.refs)
-        for name in (
-            region,
-            get_event_region("AWS::IAM::Role", region),
-            *previous.global_regions.get(source.account, ()),
-        )
-    }
+    places: set[_Location] = set()
+    for source, listing in listings.items():
+        global_regions = previous.global_regions.get(source.account, ())
+        for region in known.intersection(ref.region for ref in listing.refs):
+            names = (region, get_event_region("AWS::IAM::Role", region), *global_regions)
+            places.update(_Location(source.account, name) for name in names)
 
-    def read_region(place: tuple[str, str]) -> RegionMarks:
-        marks = read_marks(EventHistory(clients[place[0]], deadline), *place, stored.get(place))
+    def read_region(place: _Location) -> RegionMarks:
+        marks = read_marks(EventHistory(clients[place.account], deadline), *place, stored.get(place))
         with suppress(DriftwardenError):  # Lambda allows 1,024 file descriptors.
-            clients[place[0]].retrying_client("cloudtrail", place[1]).close()
+            clients[place.account].retrying_client("cloudtrail", place.region).close()
         return marks.model_copy(update={"problem": redact_message(marks.problem)})
 
     return map_concurrently(
-        read_region, interleave(sorted(places), lambda place: place[0]), _MAX_HISTORY_READERS
+        read_region, interleave(sorted(places), lambda place: place.account), _MAX_HISTORY_READERS
     )
 
 
 def _select_shard(sources: Sequence[StateSource], event: FleetEvent, shard: int) -> Sequence[StateSource]:
     """Return all sources of every n-th account."""
-    accounts = set(sorted({source.account for source in sources})[shard :: len(event.shards or [shard])])
+    all_accounts = sorted({source.account for source in sources})
+    shard_count = len(event.shards or [shard])
+    accounts = set(all_accounts[shard::shard_count])
     return [source for source in sources if source.account in accounts]
 
 

@@ -21,7 +21,9 @@ def emit_fleet_metrics(fleet: str, report: FleetReport, now: datetime, excused: 
     metrics = Metrics(namespace=NAMESPACE, service="")
     metrics.add_dimension(name="fleet", value=fleet)
     for name, value in compute_metrics(report, now, excused).items():
-        unit = MetricUnit.Percent if name.endswith("Percent") else MetricUnit.Count
+        unit = MetricUnit.Count
+        if name.endswith("Percent"):
+            unit = MetricUnit.Percent
         metrics.add_metric(name=name, unit=unit, value=round(value, 2))
     metrics.flush_metrics()
 
@@ -35,7 +37,7 @@ def compute_metrics(
     region is a problem with its own reminders. They would keep the alarm on, and so hide other stacks.
     """
     totals = report.totals
-    return {
+    metrics: dict[str, float] = {
         "StacksWatched": totals.stacks,
         "StacksWithFindings": totals.stacks - totals.by_level[GOOD],
         "StacksNotScanned": sum(bool(row.problem) and row.stack_id not in excused for row in report.stacks),
@@ -43,8 +45,10 @@ def compute_metrics(
         **{f"{level.title()}Stacks": number for level, number in totals.by_level.items() if level != GOOD},
         "OldestFindingHours": _compute_age_hours(totals.oldest_finding, now),
         "OldestScanHours": _compute_age_hours(totals.oldest_scan, now),
-        **({"ComparedPercent": 100 * totals.checked / totals.resources} if totals.resources else {}),
     }
+    if totals.resources:
+        metrics["ComparedPercent"] = 100 * totals.checked / totals.resources
+    return metrics
 
 
 def _compute_age_hours(timestamp: str, now: datetime) -> float:

@@ -30,7 +30,9 @@ def track_discovery(
 
     A deleted stack gets its notice from its last scan.
     """
-    advice = _STACK_SET_ADVICE if changes.inventory.accounts.roles else ""
+    advice = ""
+    if changes.inventory.accounts.roles:
+        advice = _STACK_SET_ADVICE
     gaps = [gap for gap in changes.inventory.gaps if not gap.is_expected]
     found = [_describe_gap(gap, advice, run, now) for gap in gaps if not gap.denied_region]
     if denied := [gap for gap in gaps if gap.denied_region]:
@@ -48,35 +50,50 @@ def track_unscanned(
 
     A scan that failed is a finding of its stack. The `excused` stacks wait for the next run, or are unlisted.
     """
-    has_result = (row for row in rows if not (row.updated_at and row.resources is None))
-    missed = [
-        row for row in has_result if row.problem and not row.destroyed_at and row.stack_id not in excused
-    ]
-    found = [
-        Problem(
-            key=_UNSCANNED,
-            kind="fleet",
-            severity=SeverityLevel.HIGH,
-            summary="watched stacks were not scanned",
-            message=f"{len(missed):,} in all, such as {row.stack_id.description}. {row.problem} "
-            "The logs of the fleet's scanner and state machine have the cause.",
-            is_lost_watch=True,
-            since=now,
-            run=run,
-        )
-        for row in missed[:1]
-    ]
+    missed = []
+    for row in rows:
+        has_failed_scan = bool(row.updated_at) and row.resources is None
+        if has_failed_scan or row.destroyed_at or row.stack_id in excused:
+            continue
+        if row.problem:
+            missed.append(row)
+
+    found = []
+    if missed:
+        found.append(_describe_unscanned(missed, run, now))
     return state.track_problems(found, lambda problem: problem.key == _UNSCANNED, now)
 
 
+def _describe_unscanned(missed: Sequence[StackRow], run: str, now: str) -> Problem:
+    example = missed[0]
+    return Problem(
+        key=_UNSCANNED,
+        kind="fleet",
+        severity=SeverityLevel.HIGH,
+        summary="watched stacks were not scanned",
+        message=f"{len(missed):,} in all, such as {example.stack_id.description}. {example.problem} "
+        "The logs of the fleet's scanner and state machine have the cause.",
+        is_lost_watch=True,
+        since=now,
+        run=run,
+    )
+
+
 def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: str) -> Problem:
-    lost = f" Stacks that are no longer scanned: {gap.stacks:,}." if gap.stacks else ""
+    message = f"{gap.source}: {gap.reason}"
+    if gap.stacks:
+        severity = SeverityLevel.HIGH
+        summary = "watched stacks can no longer be listed"
+        message += f" Stacks that are no longer scanned: {gap.stacks:,}."
+    else:
+        severity = SeverityLevel.MEDIUM
+        summary = "a location cannot be read"
     return Problem(
         key=compute_id(gap.source),
         kind="fleet",
-        severity=SeverityLevel.HIGH if gap.stacks else SeverityLevel.MEDIUM,
-        summary="watched stacks can no longer be listed" if gap.stacks else "a location cannot be read",
-        message=redact_message(f"{gap.source}: {gap.reason}{lost}{advice}"),
+        severity=severity,
+        summary=summary,
+        message=redact_message(message + advice),
         is_lost_watch=bool(gap.stacks),
         since=now,
         run=run,

@@ -48,14 +48,15 @@ def _rate_exclusion(
 ) -> tuple[SeverityLevel, str]:
     """Return the severity of a new exclusion, and a sentence about the stacks that it covers in any fleet."""
     results = StoredResults(environment.bucket)
-    precedence = Precedence(event.listed_stacks, (), environment.own_reader_arn.split(":")[4])
+    precedence = Precedence(event.listed_stacks, (), environment.own_account)
     stacks = [s for s in results.modified if exclusion.matches(s) and not precedence.skips(s, None, "")]
     rows = results.collect_rows(stacks, (), datetime.now(UTC), MAX_BYTES_PER_ACCOUNT)
     rows = [row for row in rows if not row.destroyed_at]
     levels = [finding.severity for row in rows for finding in row.findings]
     # A history that could not be read may have a critical finding.
     is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
-    return (
-        SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH,
-        f"Scanned stacks that it covers: {len(rows):,}. Open findings: {format_levels(levels) or 'none'}.",
-    )
+    counts = format_levels(levels) or "none"
+    sentence = f"Scanned stacks that it covers: {len(rows):,}. Open findings: {counts}."
+    if is_critical:
+        return SeverityLevel.CRITICAL, sentence
+    return SeverityLevel.HIGH, sentence

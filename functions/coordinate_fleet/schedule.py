@@ -56,46 +56,79 @@ def plan_scans(
     event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
-    now = datetime.now(UTC)
-    deadline = time.monotonic() + _MAX_LOAD_SECONDS
-    can_skip = event.settings.is_frequent and is_scheduled_request(event.execution_input)
-    destroyed = {member.stack_id for member in changes.destroyed}
-    marks: dict[str, dict[str, RegionMarks]] = defaultdict(dict)
-    regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}
-    for found in changes.inventory.marks:
-        marks[found.account][found.region] = found
-
-    def plan_scan(member: FleetMember) -> DueScan | None:
-        is_destroyed = member.stack_id in destroyed
-        since = member.due_since
-        services = None
-        # A member account decides how large its histories are. Stacks that are not checked in time are due.
-        if time.monotonic() < deadline and (history := _load_history(bucket, member.stack_id)):
-            # The last scan announces the deletion, so it is repeated until that is sent.
-            is_sent = is_destroyed and history.destroyed_at and not has_due_updates(history)
-            if is_sent or (is_destroyed and not history.updated_at):
-                return None
-            for source in () if is_destroyed else filter(is_global_source, history.services or ()):
-                regions[member.account].add(get_source_region(source, member.region))
-            since = since if since > history.updated_at else ""
-            is_due = is_destroyed or is_scan_due(history, member.revision, format_timestamp(now))
-            if can_skip and not (is_due or _needs_current_rules(history, rules)):
-                services = list_marked_services(history.services or {}, member.region, marks[member.account])
-        if services == []:
-            return None
-        due = member.model_copy(update={"due_since": since or format_timestamp(now)})
-        return DueScan(due, services or (), is_destroyed)
-
+    planner = _ScanPlanner(event, bucket, changes, rules)
     members = interleave((*changes.destroyed, *changes.discovered), lambda member: member.account)
-    scans = [scan for scan in map_concurrently(plan_scan, members) if scan]
+    scans = [scan for scan in map_concurrently(planner.plan, members) if scan]
     due = {scan.member.stack_id: scan.member.due_since for scan in scans}
     inventory = changes.inventory
     update = {
         "members": [m.model_copy(update={"due_since": due.get(m.stack_id, "")}) for m in inventory.members],
         "destroyed": [scan.member for scan in scans if scan.is_destroyed],
-        "global_regions": {account: sorted(found) for account, found in regions.items() if found},
+        "global_regions": {
+            account: sorted(found) for account, found in planner.global_regions.items() if found
+        },
     }
     return scans, inventory.model_copy(update=update)
+
+
+class _ScanPlanner:
+    """Decides which scan each stack of one run needs.
+
+    Attributes:
+        global_regions: The regions that log the global services of the planned stacks, by account.
+    """
+
+    def __init__(
+        self, event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
+    ) -> None:
+        self.global_regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}
+        self._bucket = bucket
+        self._rules = rules
+        self._now = format_timestamp(datetime.now(UTC))
+        self._deadline = time.monotonic() + _MAX_LOAD_SECONDS
+        self._can_skip = event.settings.is_frequent and is_scheduled_request(event.execution_input)
+        self._destroyed = {member.stack_id for member in changes.destroyed}
+        self._marks: dict[str, dict[str, RegionMarks]] = defaultdict(dict)
+        for marks in changes.inventory.marks:
+            self._marks[marks.account][marks.region] = marks
+
+    def plan(self, member: FleetMember) -> DueScan | None:
+        """Return the scan that a stack needs, if any."""
+        # A member account decides how large its histories are. Stacks that are not checked in time are due.
+        history = None
+        if time.monotonic() < self._deadline:
+            history = _load_history(self._bucket, member.stack_id)
+
+        was_scanned = history is not None and history.updated_at >= member.due_since
+        if was_scanned or not member.due_since:
+            member = member.model_copy(update={"due_since": self._now})
+        full_scan = DueScan(member, is_destroyed=member.stack_id in self._destroyed)
+
+        if history is None:
+            return full_scan
+        if not full_scan.is_destroyed:
+            return self._plan_existing(member, history)
+        # The last scan announces the deletion, so it is repeated until that is sent.
+        is_announced = bool(history.destroyed_at) and not has_due_updates(history)
+        if is_announced or not history.updated_at:
+            return None
+        return full_scan
+
+    def _plan_existing(self, member: FleetMember, history: FindingHistory) -> DueScan | None:
+        services = history.services or {}
+        for source in filter(is_global_source, services):
+            self.global_regions[member.account].add(get_source_region(source, member.region))
+
+        is_due = is_scan_due(history, member.revision, self._now)
+        if is_due or not self._can_skip or _needs_current_rules(history, self._rules):
+            return DueScan(member)
+
+        written = list_marked_services(services, member.region, self._marks[member.account])
+        if written is None:  # Event history cannot narrow the scan.
+            return DueScan(member)
+        if written:
+            return DueScan(member, written)
+        return None
 
 
 def _load_history(bucket: ReportBucket, stack: StackId) -> FindingHistory | None:
@@ -131,13 +164,15 @@ def group_scans(event: FleetEvent, scans: Sequence[DueScan], accounts: int) -> l
         scans: The due scans. Those beyond an account's share are left out.
         accounts: Number of accounts that have stacks.
     """
-    max_groups = max(event.max_concurrency // min(max(accounts, 1), _MAX_SHARES), 1)
+    shares = min(max(accounts, 1), _MAX_SHARES)
+    max_groups = max(event.max_concurrency // shares, 1)
     oldest_first = sorted(scans, key=lambda scan: scan.member.due_since)
     groups: dict[tuple[str, int], list[DueScan]] = defaultdict(list)
     for account, due in group_by(oldest_first, lambda scan: scan.member.account).items():
         regions: dict[str, int] = {}
         for scan in due[:MAX_SCANS_PER_ACCOUNT]:
-            groups[account, regions.setdefault(scan.member.region, len(regions)) % max_groups].append(scan)
+            region_number = regions.setdefault(scan.member.region, len(regions))
+            groups[account, region_number % max_groups].append(scan)
     return interleave(groups.values(), lambda group: group[0].member.account)
 
 
@@ -157,8 +192,14 @@ def flag_missed_scans(
     """
     stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
     now = format_timestamp(datetime.now(UTC))
-    run = json.loads(stored[0]) if stored else {}
-    expected = set(run["stacks"] if now <= run.get("deadline", "") else ())
+    expected = set()
+    if stored:
+        body, _ = stored
+        run = json.loads(body)
+        # After the deadline, a requested scan may have been left to the next run.
+        if now <= run.get("deadline", ""):
+            expected = set(run["stacks"])
+
     started = format_timestamp(parse_timestamp(event.started))
     limit = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
     flagged = []
@@ -170,10 +211,13 @@ def flag_missed_scans(
             problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
         elif row.updated_at < member.due_since and has_elapsed(member.due_since, now, limit):
             advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
-            problem = (
-                f"{join_advice(f'No run has had time for this stack since {member.due_since}', advice)}."
-            )
+            cause = f"No run has had time for this stack since {member.due_since}"
+            problem = f"{join_advice(cause, advice)}."
         elif row.updated_at < member.due_since:
             waiting.add(row.stack_id)
-        flagged.append(mark_not_scanned(row, problem) if problem else row)
+
+        if problem:
+            flagged.append(mark_not_scanned(row, problem))
+        else:
+            flagged.append(row)
     return flagged, waiting

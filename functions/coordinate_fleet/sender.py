@@ -45,7 +45,8 @@ class FleetSender:
         self, environment: FleetEnvironment, settings: ScannerSettings, inventory: StackInventory, now: str
     ) -> None:
         self.errors: list[str] = []
-        self._bucket = bucket = environment.bucket
+        bucket = environment.bucket
+        self._bucket = bucket
         load = lru_cache(_CACHED_HISTORIES)(partial(load_history, bucket))
         context = environment.create_sender(settings, inventory.fleet, load, lru_cache(8)(self._load_report))
         page = bucket.get_location(build_fleet_key(inventory.fleet, "latest.html"))
@@ -117,19 +118,16 @@ class FleetSender:
         scope = self._adopt_incidents(scope)
         loaded: set[StackId | None] = set(self._loaded)
         if situation.is_run:
-            loaded.add(None)
+            loaded.add(None)  # The fleet's own record.
         situation = replace(situation, loaded=loaded)
         outcome = self._report(deliver(scope, updates, situation, self._context))
         failed = outcome.unsent | self._unreadable
-        done = set(map(build_stack_path, self._considered))
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
 
         def update(state: AlertState) -> AlertState:
             lists = {
-                "unsent_stacks": sorted(set(state.unsent_stacks) - done | set(map(build_stack_path, failed))),
-                "waiting_stacks": sorted(
-                    set(state.waiting_stacks) - done | set(map(build_stack_path, waiting))
-                ),
+                "unsent_stacks": self._update_stack_list(state.unsent_stacks, failed),
+                "waiting_stacks": self._update_stack_list(state.waiting_stacks, waiting),
             }
             return finish(state.model_copy(update=lists), failed)
 
@@ -146,6 +144,12 @@ class FleetSender:
             raise PublishError(
                 f"{len(self.errors):,} alerts were not sent or recorded. The first: {self.errors[0]}"
             )
+
+    def _update_stack_list(self, stored: Iterable[str], added: Iterable[StackId]) -> list[str]:
+        """Return stored stack paths without those that this delivery considered, and with `added`."""
+        paths = set(stored).difference(map(build_stack_path, self._considered))
+        paths.update(map(build_stack_path, added))
+        return sorted(paths)
 
     def _adopt_incidents(self, scope: StoredRecord[AlertState]) -> StoredRecord[AlertState]:
         """Move the incidents that were stored with their stacks while S3 failed into the fleet's state."""

@@ -23,11 +23,17 @@ from coordinate_fleet.sender import FleetSender
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.fleet.alert_state import locate_alert_state
+from driftwarden.fleet.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_fleet_rows
-from driftwarden.fleet.inventory import MemberAccounts
+from driftwarden.fleet.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.page import render_fleet_page
-from driftwarden.fleet.report import FleetReport, UnreadableSource, UnwatchedItem, build_fleet_report
+from driftwarden.fleet.report import (
+    FleetReport,
+    StackRow,
+    UnreadableSource,
+    UnwatchedItem,
+    build_fleet_report,
+)
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -48,46 +54,33 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
         PublishError: An S3 or SNS request failed. Alerts that were not sent stay due.
     """
     bucket = environment.bucket
-    name = event.name
-    (inventory, _), now = load_inventory(bucket, name), datetime.now(UTC)
-    key = build_fleet_key(name, "latest.json")
-    members = {m.stack_id: m for m in inventory.members}
+    inventory, _ = load_inventory(bucket, event.name)
+    now = datetime.now(UTC)
+    key = build_fleet_key(event.name, "latest.json")
+    members = {member.stack_id: member for member in inventory.members}
+
     rows, previous = load_fleet_rows(bucket, key, members, now)
-    rows = [
-        row
-        if row.owner or not (owner := members[row.stack_id].owner)
-        else row.model_copy(update={"owner": owner})
-        for row in rows
-    ]
+    rows = [_add_default_owner(row, members[row.stack_id].owner) for row in rows]
     rows, waiting = flag_missed_scans(event, bucket, rows, members)
-    # First, so that no other failure delays them.
-    sender = FleetSender(environment, event.settings, inventory, format_timestamp(now))
+    # A missing scan is no new problem if the stack waits for the next run, or discovery could not list it.
     excused = waiting.union(stack for stack, member in members.items() if member.is_unlisted)
-    state, error = locate_alert_state(bucket, name).store_facts(
-        lambda old: track_unscanned(
-            old.add_accounts(inventory, is_first_run=not previous),
-            rows,
-            excused,
-            event.run,
-            sender.situation.now,
-        )
-    )
-    sender.errors += [log_error(error)] if error else []
-    send_run_alerts(
-        sender, state, inventory, rows, {row.stack_id for row in (previous.stacks if previous else ())}
-    )
-    uncovered = list(_find_unwatched(event, environment, inventory.accounts))
-    warnings = [marks.warning for marks in inventory.marks if marks.problem]
-    report = build_fleet_report(
-        rows,
-        now=now,
-        unreadable=[
-            *(UnreadableSource(source=failure.source, reason=failure.reason) for failure in inventory.gaps),
-            *(item for item in uncovered if isinstance(item, UnreadableSource)),
-        ],
-        unwatched=[item for item in uncovered if isinstance(item, UnwatchedItem)],
-    ).model_copy(update={"exclusions": inventory.exclusions, "warnings": warnings})
-    _store_report(bucket, name, report.keep_unknown_fields(previous))
+
+    def track_run(state: AlertState) -> AlertState:
+        state = state.add_accounts(inventory, is_first_run=previous is None)
+        return track_unscanned(state, rows, excused, event.run, format_timestamp(now))
+
+    # The alerts go first, so that no other failure delays them.
+    sender = FleetSender(environment, event.settings, inventory, format_timestamp(now))
+    state, error = locate_alert_state(bucket, event.name).store_facts(track_run)
+    if error:
+        sender.errors.append(log_error(error))
+    previous_stacks = set()
+    if previous:
+        previous_stacks = {row.stack_id for row in previous.stacks}
+    send_run_alerts(sender, state, inventory, rows, previous_stacks)
+
+    report = _build_report(event, environment, inventory, rows, now)
+    _store_report(bucket, event.name, report.keep_unknown_fields(previous))
     emit_fleet_metrics(inventory.fleet, report, now, excused)
     sender.raise_errors()
     # One unreadable account has its own alert, and does not mean that scanning has stopped.
@@ -95,6 +88,34 @@ def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str,
     if environment.heartbeat_url and has_scanned and is_scheduled_request(event.execution_input):
         send_heartbeat(environment.heartbeat_url)
     return {"totals": report.totals.model_dump(by_alias=True, mode="json"), "report": key}
+
+
+def _add_default_owner(row: StackRow, owner: str) -> StackRow:
+    """Use the owner that discovery assigned, unless the stack's scan has recorded one."""
+    if row.owner or not owner:
+        return row
+    return row.model_copy(update={"owner": owner})
+
+
+def _build_report(
+    event: FleetEvent,
+    environment: FleetEnvironment,
+    inventory: StackInventory,
+    rows: list[StackRow],
+    now: datetime,
+) -> FleetReport:
+    """Return the report of the fleet's stacks, with what it cannot read or does not watch."""
+    unreadable = [UnreadableSource(source=gap.source, reason=gap.reason) for gap in inventory.gaps]
+    unwatched = []
+    for item in _find_unwatched(event, environment, inventory.accounts):
+        if isinstance(item, UnreadableSource):
+            unreadable.append(item)
+        else:
+            unwatched.append(item)
+
+    report = build_fleet_report(rows, now=now, unreadable=unreadable, unwatched=unwatched)
+    warnings = [marks.warning for marks in inventory.marks if marks.problem]
+    return report.model_copy(update={"exclusions": inventory.exclusions, "warnings": warnings})
 
 
 def _store_report(bucket: ReportBucket, fleet: str, report: FleetReport) -> None:
@@ -116,14 +137,15 @@ def _find_unwatched(
 
     def find_buckets(role: str | None) -> list[UnreadableSource | UnwatchedItem]:
         with suppress(ConfigurationError):  # Discovery has already reported a failing role.
-            return list(
-                find_unwatched_buckets(create_discovery_clients(role, event.name), event.watched_buckets)
-            )
+            clients = create_discovery_clients(role, event.name)
+            return list(find_unwatched_buckets(clients, event.watched_buckets))
         return []
 
     roles = dict.fromkeys(source.role_arn for source in resolve_sources(event, environment, MemberAccounts()))
     yield from chain.from_iterable(map_concurrently(find_buckets, roles))
-    members = {role.split(":")[4] for roles in accounts.roles.values() for role in roles}
+
+    member_roles = chain.from_iterable(accounts.roles.values())
+    member_accounts = {role.split(":")[4] for role in member_roles}
     with suppress(ConfigurationError):
         clients = create_organization_clients(event, environment)
-        yield from find_unwatched_accounts(clients, event.watched_accounts | members)
+        yield from find_unwatched_accounts(clients, event.watched_accounts | member_accounts)

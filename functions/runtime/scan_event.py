@@ -55,6 +55,21 @@ class ScanEvent(ScannerSettings):
         return StackRef(self.stack, self.region, self.source)
 
     @property
+    def is_part_of_run(self) -> bool:
+        """Whether a fleet's run requested the scan. That run sends the alerts when it ends."""
+        return self.deadline is not None
+
+    @property
+    def is_event_scan(self) -> bool:
+        """Whether change events requested the scan, so that it reads only the `touched` resources."""
+        return bool(self.touched)
+
+    @property
+    def is_full_listed_scan(self) -> bool:
+        """Whether it is a full scan of a stack that has its own scanner, instead of a fleet's."""
+        return not self.fleet and not self.is_event_scan
+
+    @property
     def has_events(self) -> bool:
         """Whether a fleet reads event history for the stack, and scans it fully only once a day."""
         return bool(self.fleet) and self.is_frequent

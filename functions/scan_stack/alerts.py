@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import Any
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
@@ -32,75 +33,115 @@ def send_alerts(
     Returns:
         The outcome for the stack, with the errors of the deliveries for its account and its rule files.
     """
-    event = context.event
-    history = scan.history
-    now = format_timestamp(datetime.now(UTC))
-    if event.fleet and history.is_saved:
-        return DeliveryOutcome(scope=history, errors=[*rules.errors, *_queue(context, history.record, rules)])
-    # A fleet can send only what is stored, so its scanner delivers a history that is not.
-    files = () if event.fleet else (rules, load_control_rules(context, rules))
-    situation = Situation(
-        now=now,
-        is_run=not (event.fleet or event.touched),
-        reminders=file.reminders if files and (file := files[-1].file) else {},
-        interval_minutes=event.scan_interval_minutes,
-        has_account_record=bool(event.role_arn and not event.fleet),
-    )
-    # A scanner may not read its earlier reports, so this one stands in for them.
-    sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
-    others = [deliver_shared(entry.stored, situation, sender) for entry in files if entry.stored]
-    account = _deliver_account(context, scan, situation, sender)
-    updates = list_updates(history.record, now, history.record.owner, sender.topics)
-    outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location))
-    report_missing_subscriber((*others, *account, outcome), context.environment.deployment)
-    outcome.errors += (text for source in (*files, *others, *account) for text in source.errors)
-    outcome.has_failed |= any(other.has_failed for other in account)
-    return outcome
+    # A fleet can send only what is stored, so its scanner delivers a history that could not be saved.
+    if context.event.fleet and scan.history.is_saved:
+        errors = _request_fleet_delivery(context, scan.history.record, rules)
+        return DeliveryOutcome(scope=scan.history, errors=[*rules.errors, *errors])
+    return _deliver_directly(context, scan, rules)
 
 
-def _queue(context: ScanContext, history: FindingHistory, rules: RecordedRules) -> list[str]:
-    """Ask for a delivery, unless this scan belongs to a run. If that fails, the next run delivers."""
+def _request_fleet_delivery(context: ScanContext, history: FindingHistory, rules: RecordedRules) -> list[str]:
+    """Ask the fleet to send what is due, and return any error. After an error, the next run sends it."""
     event = context.event
-    has_rules = bool(rules.stored and rules.stored.record.pending_notices)
+    if event.is_part_of_run or not event.alerts_queue:
+        return []
+    has_rule_changes = bool(rules.stored and rules.stored.record.pending_notices)
+    if not has_rule_changes and not has_due_updates(history):
+        return []
+
     request = AlertRequest(
-        fleet=event.fleet, stacks=[build_stack_path(context.stack)], has_rule_changes=has_rules
+        fleet=event.fleet, stacks=[build_stack_path(context.stack)], has_rule_changes=has_rule_changes
     )
     try:
-        if event.alerts_queue and not event.deadline and (has_rules or has_due_updates(history)):
-            queue_alerts(get_default_clients(), event.alerts_queue, request)
+        queue_alerts(get_default_clients(), event.alerts_queue, request)
     except PublishError as error:
         return [log_error(error)]
     return []
 
 
+def _deliver_directly(
+    context: ScanContext, scan: StoredScan, rules: RecordedRules
+) -> DeliveryOutcome[FindingHistory]:
+    """Deliver the changes of the rule files, then the account's problem, and then the stack's alerts."""
+    event = context.event
+    history = scan.history
+    situation = Situation(
+        now=format_timestamp(datetime.now(UTC)),
+        is_run=event.is_full_listed_scan,
+        interval_minutes=event.scan_interval_minutes,
+        has_account_record=bool(event.role_arn and not event.fleet),
+    )
+
+    rule_files = []
+    if not event.fleet:
+        control_rules = load_control_rules(context, rules)
+        rule_files = [rules, control_rules]
+        if control_rules.file:
+            situation = replace(situation, reminders=control_rules.file.reminders)
+
+    # A scanner may not read its earlier reports, so this one stands in for them.
+    sender = context.environment.create_sender(event, event.stack, lambda _: history, lambda _: scan.report)
+    shared_outcomes: list[DeliveryOutcome[Any]] = [
+        deliver_shared(file.stored, situation, sender) for file in rule_files if file.stored
+    ]
+    account_outcome = _deliver_account(context, scan, situation, sender)
+    updates = list_updates(history.record, situation.now, history.record.owner, sender.topics)
+    outcome = deliver(history, updates, situation, replace(sender, page=scan.report.location))
+
+    if account_outcome:
+        shared_outcomes.append(account_outcome)
+        outcome.has_failed |= account_outcome.has_failed
+    report_missing_subscriber([*shared_outcomes, outcome], context.environment.deployment)
+    for file in rule_files:
+        outcome.errors.extend(file.errors)
+    for shared in shared_outcomes:
+        outcome.errors.extend(shared.errors)
+    return outcome
+
+
 def _deliver_account(
     context: ScanContext, scan: StoredScan, situation: Situation, sender: SenderContext
-) -> list[DeliveryOutcome[AccountRecord]]:
+) -> DeliveryOutcome[AccountRecord] | None:
     """Store and deliver one problem for all listed stacks whose role cannot be assumed."""
-    document = scan.report.document
     role_arn = context.event.role_arn
+    if not role_arn or not situation.has_account_record:
+        return None
+    document = scan.report.document
     account = context.stack.account
-    if not (role_arn and situation.has_account_record):
+
+    found = _list_role_problems(scan, account, situation.now)
+    # The role may work for one stack and not for another, for example in another region.
+    has_recovered = scan.had_failed and not document.error
+
+    def track(record: AccountRecord) -> AccountRecord:
+        return record.track_problems(found, lambda _: has_recovered, situation.now)
+
+    key = build_account_key(role_arn)
+    empty = locate_record(context.bucket, key, AccountRecord(), build_corrupt_prefix(context.stack))
+    stored, error = empty.store_facts(track)
+
+    account_situation = replace(situation, is_run=document.is_role_denied, reminders={})
+    outcome = deliver_shared(stored, account_situation, replace(sender, name=account))
+    if error:
+        outcome.errors.append(log_error(error))
+    return outcome
+
+
+def _list_role_problems(scan: StoredScan, account: str, now: str) -> list[Problem]:
+    document = scan.report.document
+    if document.error is None or not document.is_role_denied:
         return []
+    failed_runs = 1
+    if scan.had_failed and not document.is_partial:
+        failed_runs = 2
     problem = Problem(
         key=account,
         kind="account",
         severity=SeverityLevel.HIGH,
         summary="its stacks cannot be scanned",
-        message=redactor.sanitize_text(document.error.message if document.error else ""),
+        message=redactor.sanitize_text(document.error.message),
         is_lost_watch=True,
-        since=situation.now,
-        runs=1 + (scan.had_failed and not document.is_partial),
+        since=now,
+        runs=failed_runs,
     )
-    found = [problem] if document.is_role_denied else []
-    # The role may work for one stack and not for another, for example in another region.
-    has_recovered = scan.had_failed and not document.error
-    key = build_account_key(role_arn)
-    copies = build_corrupt_prefix(context.stack)
-    record, error = locate_record(context.bucket, key, AccountRecord(), copies).store_facts(
-        lambda old: old.track_problems(found, lambda _: has_recovered, situation.now)
-    )
-    situation = replace(situation, is_run=document.is_role_denied, reminders={})
-    outcome = deliver_shared(record, situation, replace(sender, name=account))
-    outcome.errors += [log_error(error)] if error else []
-    return [outcome]
+    return [problem]

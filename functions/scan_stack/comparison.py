@@ -72,10 +72,14 @@ def _allows_revert(context: ScanContext, report: StackReport) -> bool:
 
 
 def get_owner(context: ScanContext, state: StackState | None) -> str | None:
-    """Return the `Comparison.owner`. Without a `state`, an owner tag is unknown."""
+    """Return the `Comparison.owner`. An owner tag is not read in an event scan, or without a `state`."""
     event = context.event
-    if state is None:
+    if state is None or event.is_event_scan:
         if event.owner_tag:
             return None
         return event.owner
-    return (get_owner_from_tag(state, event.owner_tag) if event.owner_tag else "") or event.owner or ""
+    if event.owner_tag:
+        tagged_owner = get_owner_from_tag(state, event.owner_tag)
+        if tagged_owner:
+            return tagged_owner
+    return event.owner or ""

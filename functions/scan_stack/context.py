@@ -37,7 +37,7 @@ class ScanContext:
     @property
     def tracks_nested(self) -> bool:
         """Whether this scan decides which nested stacks are scanned after it."""
-        return not (self.event.fleet or self.event.touched) and self.stack == self.root
+        return self.event.is_full_listed_scan and self.stack == self.root
 
 
 def create_context(
@@ -46,13 +46,17 @@ def create_context(
     """Return the context of a scan that starts now."""
     stack = event.get_stack_id(invocation.account)
     region, account = environment.alerts_topic_arn.split(":")[3:5]
+    full_scan_minutes = event.scan_interval_minutes
+    if event.has_events:
+        full_scan_minutes = max(full_scan_minutes, 24 * 60)
+
     scanner = ScannerInfo(
         deployment=environment.deployment,
         account=account,
         region=region,
         has_gate=event.has_gate and event.source in event.revert_sources,
         ignores_undeclared=event.undeclared == "ignore",
-        interval_minutes=max(event.scan_interval_minutes, 24 * 60 if event.has_events else 0),
+        interval_minutes=full_scan_minutes,
     )
     return ScanContext(
         event=event,

@@ -39,8 +39,10 @@ def _dispatch(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
         function=":".join(parts[:7]),
         remaining=timedelta(milliseconds=context.get_remaining_time_in_millis()),
     )
-    scan = _scan_message if isinstance(event, dict) and "Records" in event else _scan
-    return scan(event, invocation, ScannerEnvironment.load())
+    environment = ScannerEnvironment.load()
+    if isinstance(event, dict) and "Records" in event:
+        return _scan_message(event, invocation, environment)
+    return _scan(event, invocation, environment)
 
 
 def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:

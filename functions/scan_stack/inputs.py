@@ -35,16 +35,23 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
     minutes = context.event.scan_interval_minutes
     if event.changes_queue and event.postponed < MAX_POSTPONEMENTS:
         minutes = min(minutes, POSTPONE_MINUTES[event.postponed])
+
     file = rules.file
-    has_rules = not rules.errors
+    revision = ""
+    recorded_rules = None
+    if not rules.errors:
+        revision = state.origin.etag
+        if file and not file.is_lost:
+            recorded_rules = file.rules
+
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
-        revision=state.origin.etag if has_rules else "",
+        revision=revision,
         services=dict.fromkeys(sorted(list_read_services(event, state)), format_precise_timestamp(started)),
         records=state.records,
         acceptances=state.acceptances,
         other_stacks=state.other_stacks,
-        rules=file.rules if file and has_rules and not file.is_lost else None,
+        rules=recorded_rules,
         lacks_rules=bool(file and file.is_lost),
         redactor=redactor,
         is_deleted=partial(_is_deleted, event),

@@ -38,7 +38,7 @@ def acquire(context: ScanContext) -> LeaseAcquired | LeaseHeld | None:
             scan_id=context.metadata.scan_id,
             now=now,
             expires=now + context.invocation.remaining + _GRACE,
-            is_partial=bool(context.event.touched),
+            is_partial=context.event.is_event_scan,
         )
     except PublishError as error:
         logger.warning("Could not acquire the scan lease: %s", error)
@@ -59,15 +59,25 @@ def collect_unsaved(
 ) -> UnsavedUpdates:
     """Return what the next scan must add to the history. `previous` is what this scan had to add."""
     history = scan.history.record
-    notices = previous.notices if scan.report.document.is_partial else ()
+    notices: list[Notice] = []
+    if scan.report.document.is_partial:  # Only a full scan adds them to the history.
+        notices.extend(previous.notices)
+
     findings = {}
     if not scan.history.is_saved:
         findings = {finding.key: finding for finding in previous.findings}
-        notices += (_HISTORY_NOT_SAVED,) if alerts.sent else tuple(history.pending_notices)
+        if alerts.sent:
+            notices.append(_HISTORY_NOT_SAVED)
+        else:
+            notices.extend(history.pending_notices)
     if scan.has_unsaved_findings:
         findings |= {finding.key: finding for finding in history.open_findings}
+
+    sinks = {}
+    if findings:
+        sinks = history.sent.sinks
     return UnsavedUpdates(
         notices=tuple(dict.fromkeys(notices)),
         findings=tuple(findings.values()),
-        sent=SentRecord(sinks=history.sent.sinks if findings else {}, incidents=alerts.unsaved_incidents),
+        sent=SentRecord(sinks=sinks, incidents=alerts.unsaved_incidents),
     )

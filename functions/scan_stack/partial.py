@@ -14,7 +14,7 @@ from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.automation import awaits_author
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import FindingState
+from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
@@ -59,28 +59,33 @@ def postpone(event: ScanEvent, writes: Sequence[ResourceWrite], queue: str) -> N
 
 def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHistory) -> None:
     """Queue a rescan of deferred findings, side effects and awaited authors. If that fails, a run does it."""
-    pending = (
-        f for f in history.findings if f.type and f.revisions.pending_since and document.covers(f.logical_id)
-    )
-    deferred_ids = sorted(
-        {f.logical_id for f in pending if document.during_deployment or f.state is not FindingState.UNKNOWN}
-    )
-    awaited_ids = {
-        f.logical_id for f in history.findings if document.covers(f.logical_id) and awaits_author(history, f)
-    }
+    scanned = [finding for finding in history.findings if document.covers(finding.logical_id)]
+    deferred_ids = {finding.logical_id for finding in scanned if _is_deferred(finding, document)}
+    awaited_ids = {finding.logical_id for finding in scanned if awaits_author(history, finding)}
     writes = [
         ResourceWrite.model_validate({"logicalId": name, "at": document.started_at})
-        for name in (*deferred_ids, *document.side_effects, *sorted(awaited_ids))
+        for name in (*sorted(deferred_ids), *document.side_effects, *sorted(awaited_ids))
     ]
-    if not (writes and (queue := event.changes_queue)):
+    if not writes or not event.changes_queue:
         return
-    # Event history needs 15 minutes for the others, so the shorter delays are skipped.
-    attempt = max(event.postponed, 0 if deferred_ids else POSTPONE_MINUTES.index(15))
+
+    attempt = event.postponed
+    if not deferred_ids:
+        # Side effects and authors need 15 minutes of event history, so the shorter delays are skipped.
+        attempt = max(attempt, POSTPONE_MINUTES.index(15))
+    if attempt >= MAX_POSTPONEMENTS:
+        return
     try:
-        if attempt < MAX_POSTPONEMENTS:
-            postpone(event.model_copy(update={"postponed": attempt}), writes, queue)
+        postpone(event.model_copy(update={"postponed": attempt}), writes, event.changes_queue)
     except PublishError as error:
         logger.warning("%s", error)
+
+
+def _is_deferred(finding: TrackedFinding, document: ScanReport) -> bool:
+    """Return whether a deployment may explain a finding, and another scan can tell."""
+    if finding.is_scan_health or not finding.revisions.pending_since:
+        return False
+    return bool(document.during_deployment) or finding.state is not FindingState.UNKNOWN
 
 
 def check_scan_needed(context: ScanContext) -> None:
@@ -88,12 +93,12 @@ def check_scan_needed(context: ScanContext) -> None:
     event = context.event
     bucket = context.bucket
     stack = context.stack
-    if event.touched and not event.changes_queue:
+    if event.is_event_scan and not event.changes_queue:
         raise ScanSkipped(reason="change events are disabled for this stack")
     if event.deadline and context.metadata.started > event.deadline:
         raise ScanSkipped(reason="the run is out of time, so the next run scans this stack first")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
-    is_new_event = event.touched and not event.postponed
+    is_new_event = event.is_event_scan and not event.postponed
     if is_new_event and can_wait and load_history(bucket, stack).record.quiet_scans >= MAX_QUIET_SCANS:
         raise ScanSkipped(
             reason="recent events changed nothing, so these wait for the next scheduled scan",
@@ -129,7 +134,7 @@ def _note_waiting_event(context: ScanContext, reason: str) -> None:
 
 def postpone_if_deploying(event: ScanEvent, deploying: str) -> None:
     """Raise `ScanSkipped` if a partial scan should wait for a deployment to update the state."""
-    if event.touched and deploying and event.postponed < MAX_POSTPONEMENTS:
+    if event.is_event_scan and deploying and event.postponed < MAX_POSTPONEMENTS:
         raise ScanSkipped(reason=deploying, retry_later=True)
 
 
@@ -145,13 +150,16 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
     if event.services:
         marked = [name for name, found in _list_sources(state).items() if found.intersection(event.services)]
         return ResourceSelector(paths=dict.fromkeys(marked, ()))
-    if not event.touched:
+    if not event.is_event_scan:
         return ResourceSelector()
-    paths: dict[str, tuple[()]] = {
-        write.logical_id: ()
-        for write in event.touched
-        if write.logical_id in state.records and not (write.deployer and _is_before_deploy(write.at, state))
-    }
+
+    paths: dict[str, tuple[()]] = {}
+    for write in event.touched:
+        if write.logical_id not in state.records:
+            continue
+        if write.deployer and _is_before_deploy(write.at, state):
+            continue
+        paths[write.logical_id] = ()
     if not paths:
         raise ScanSkipped(reason="these changes were made by the last deploy")
     return ResourceSelector(paths=paths)
@@ -159,7 +167,7 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
 
 def list_read_services(event: ScanEvent, state: StackState) -> set[str]:
     """Return each mark, such as an `eventSource`, of which the scan reads all resources."""
-    if event.touched:
+    if event.is_event_scan:
         return set()
     services = set[str]().union(*_list_sources(state).values())
     return services.intersection(event.services) or services
@@ -172,4 +180,6 @@ def _list_sources(state: StackState) -> dict[str, set[str]]:
 
 def _is_before_deploy(at: datetime, state: StackState) -> bool:
     deployed = state.origin.last_modified
-    return bool(deployed and at <= datetime.fromisoformat(deployed).astimezone(UTC) + timedelta(seconds=1))
+    if not deployed:
+        return False
+    return at <= datetime.fromisoformat(deployed).astimezone(UTC) + timedelta(seconds=1)

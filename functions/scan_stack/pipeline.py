@@ -81,15 +81,17 @@ def run_scan(
     deadline = time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
     state_clients = create_state_clients(event)
     store = _open_store(context, state_clients)
-    postpone_if_deploying(event, store.get_lock_status(event.ref).activity if event.touched else "")
+    if event.is_event_scan:
+        postpone_if_deploying(event, store.get_lock_status(event.ref).activity)
+
     with ThreadPoolExecutor(3) as pool:
         loading_rules = pool.submit(store.control.load_rule_file)
         loading_reverts = pool.submit(_load_unconfirmed, store, event.ref)
-        loading = pool.submit(_load_state, store, event)
-        if not (event.fleet or event.touched):
+        loading_state = pool.submit(_load_state, store, event)
+        if event.is_full_listed_scan:
             nested.extend(find_nested_stacks(store, event.ref))
-        state = loading.result()
-    if state is None and (event.touched or event.services):
+        state = loading_state.result()
+    if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
         return _describe_destroyed(context, state_clients)
@@ -101,7 +103,7 @@ def run_scan(
     settings = ScanSettings(
         undeclared=event.undeclared,
         strict=True,
-        compare_snapshot=partial(snapshots.compare, events=events if event.attribution else None),
+        compare_snapshot=partial(snapshots.compare, events=None),
         list_members=partial(load_members, snapshots.bucket),
         ignore=rule_file.rules,
         rule_use=usage,
@@ -109,7 +111,11 @@ def run_scan(
     )
     create_finder = partial(_create_author_finder, event, events, snapshots)
     if event.attribution:
-        settings = replace(settings, find_author=AuthorCache(create_finder).find)
+        settings = replace(
+            settings,
+            compare_snapshot=partial(snapshots.compare, events=events),
+            find_author=AuthorCache(create_finder).find,
+        )
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
     def scan_state(state: StackState) -> StackReport:
@@ -136,7 +142,7 @@ def run_scan(
     inputs = build_inputs(context, state, rules)
     return Comparison(
         document=build_report(context, report, is_partial=bool(selector)),
-        owner=get_owner(context, None if event.touched else state),
+        owner=get_owner(context, state),
         inputs=replace(
             inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, ends=snapshots.ends
         ),
@@ -160,7 +166,7 @@ def _create_author_finder(
 
 def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice]:
     """Save the index first, so that an edit is either read by this scan or matched to its event."""
-    if context.event.changes_queue is None or context.event.touched:
+    if context.event.changes_queue is None or context.event.is_event_scan:
         return []
     # Imported lazily: most stacks are only scanned on a schedule.
     from driftwarden.scan.cloudtrail.change_events.resource_index import (

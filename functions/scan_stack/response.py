@@ -19,7 +19,9 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         DriftwardenError: The scan failed.
         PublishError: An alert could not be published, or none was and the report could not be stored.
     """
-    (document, location, _), history = stored.report, stored.history.record
+    document = stored.report.document
+    location = stored.report.location
+    history = stored.history.record
     errors = [*stored.errors, *alerts.errors]
     has_failed = alerts.has_failed or not (alerts.sent or location)
     if document.is_role_denied and not has_failed:
@@ -32,14 +34,21 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         raise PublishError("; ".join(errors))
     scanned = (finding for finding in history.open_findings if document.covers(finding.logical_id))
     is_open = any(finding.assessment.is_drift and finding.revisions.current for finding in scanned)
-    response = {
+    report_key = None
+    if location:
+        report_key = location.key
+
+    response: dict[str, Any] = {
         "stack": document.stack,
         "region": document.region,
         "scanId": document.scan_id,
         "exitStatus": document.exit_status,
-        **({"destroyed": True} if document.destroyed else {}),
+    }
+    if document.destroyed:
+        response["destroyed"] = True
+    response |= {
         "summary": document.summary.model_dump(by_alias=True),
-        "report": location.key if location else None,
+        "report": report_key,
         "alerted": bool(alerts.sent) and not alerts.lacks_subscriber,
         "repeat": is_open and not has_due_updates(history, only_topic=True),
         "problems": errors,

@@ -41,11 +41,14 @@ def record_rules(
     if not control.has_bucket:
         return RecordedRules(file=file)
     try:
+        history = None
+        if has_stack_rules:
+            history = load_history(context.bucket, context.stack).record
         recorder = RuleChangeRecorder(
             bucket=context.bucket,
             control=control,
             corrupt_prefix=build_corrupt_prefix(context.stack),
-            history=load_history(context.bucket, context.stack).record if has_stack_rules else None,
+            history=history,
             redactor=redactor,
             now=datetime.now(UTC),
         )

@@ -36,10 +36,12 @@ def run(event: ScanEvent, invocation: Invocation, environment: ScannerEnvironmen
     deadline = datetime.now(UTC) + invocation.remaining
 
     def scan(target: StackRef, nested: list[StackRef]) -> dict[str, Any]:
-        update = {} if target == event.ref else {"stack": target.name, "allow_destroyed": True}
+        request = event
+        if target != event.ref:
+            request = event.model_copy(update={"stack": target.name, "allow_destroyed": True})
         timed = replace(invocation, remaining=deadline - datetime.now(UTC))
         root = event.scan_target or event.stack
-        context = create_context(event.model_copy(update=update), timed, environment, root)
+        context = create_context(request, timed, environment, root)
         try:
             return _scan_stack(context, nested)
         except ScanSkipped as skipped:
@@ -56,15 +58,21 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     held = lease.acquire(context)
     if isinstance(held, LeaseHeld):
         reason = f"scan {held.scan_id} of this stack is running; its lease expires at {held.expires}"
-        raise ScanSkipped(reason=reason, retry_later=bool(context.event.touched))
-    unsaved = held.unsaved if held else NOTHING_UNSAVED
+        raise ScanSkipped(reason=reason, retry_later=context.event.is_event_scan)
+
+    unsaved = NOTHING_UNSAVED
+    if held:
+        unsaved = held.unsaved
     snapshots = SnapshotStore(get_default_clients(), context.bucket, context.environment.snapshot_key_arn)
     snapshots.unsaved = unsaved.findings
     try:
         with _alert_before_timeout(context, unsaved):
             comparison = compare_stack(context, snapshots, nested)
-        children = [ref.name for ref in nested if context.tracks_nested]
-        stored = export_findings(context, comparison, store_scan(context, comparison, children, unsaved))
+        children = []
+        if context.tracks_nested:
+            children = [ref.name for ref in nested]
+        stored = store_scan(context, comparison, children, unsaved)
+        stored = export_findings(context, comparison, stored)
         alerts = send_alerts(context, stored, comparison.rules)
         unsaved = lease.collect_unsaved(unsaved, stored, alerts)
         document = stored.report.document
@@ -111,9 +119,8 @@ def _alert_before_timeout(context: ScanContext, unsaved: UnsavedUpdates) -> Iter
         send_alerts(context, store_scan(context, failure, (), unsaved), failure.rules)
 
     remaining = context.invocation.remaining
-    timer = threading.Timer(
-        (remaining - min(_TIMEOUT_ALERT_MARGIN, remaining / 4)).total_seconds(), report_timeout
-    )
+    margin = min(_TIMEOUT_ALERT_MARGIN, remaining / 4)
+    timer = threading.Timer((remaining - margin).total_seconds(), report_timeout)
     timer.daemon = True
     timer.start()
     try:

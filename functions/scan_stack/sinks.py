@@ -1,4 +1,7 @@
-"""The third step of a scan: sends its findings to the sinks and the event log, and records that."""
+"""The third step of a scan: sends its findings to the sinks and the event log, and records that.
+
+A sink is Security Hub or an EventBridge bus. One that fails becomes a problem, which the next step alerts.
+"""
 
 from __future__ import annotations
 
@@ -11,8 +14,10 @@ from driftwarden.core.errors import PublishError
 from driftwarden.findings.facts import Problem, build_delivery_problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.log import write_events
+from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.delivery import CHAT
 from driftwarden.notifications.sinks.updates import mark_delivered
+from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import SCAN_LOG
 from runtime.function import log_error
 from scan_stack.comparison import Comparison
@@ -33,41 +38,61 @@ def export_findings(context: ScanContext, comparison: Comparison, scan: StoredSc
     Returns:
         The scan, with what the sinks received and their problems in its history.
     """
-    history = scan.history
-    document = scan.report.document
     results = _send_to_sinks(context, comparison, scan)
-    now = document.finished_at
+    delivered = {name: result.fingerprints for name, result in results.items()}
     failures = {name: log_error(result.problem) for name, result in results.items() if result.problem}
     if scan.page_error:
         failures[_PAGE] = scan.page_error
     errors = [*scan.errors, *failures.values()]
-    # The next scan derives the events of an unsaved history again.
-    logged = history.record.pending_events if history.is_saved else {}
-    try:
-        write_events(context.bucket, SCAN_LOG, context.stack, logged)
-    except PublishError as error:
-        errors = [*errors, log_error(error)]
-        logged = {}
 
-    def update(record: FindingHistory) -> FindingHistory:
+    history = scan.history
+    logged = _write_event_log(context, history, errors)
+
+    def record_exports(record: FindingHistory) -> FindingHistory:
+        record = mark_delivered(record, delivered)
+        record = _track_sink_problems(record, failures, scan.report.document)
         pending = {name: body for name, body in record.pending_events.items() if name not in logged}
-        record = mark_delivered(record, {name: result.fingerprints for name, result in results.items()})
-        found = (build_delivery_problem(name, text, now) for name, text in failures.items())
-        # A scan that failed may not have tried a sink.
-        record = record.track_problems(found, lambda p: _is_about_sink(p) and not document.error, now)
         return record.model_copy(update={"pending_events": pending})
 
+    if history.is_saved:
+        try:
+            return replace(scan, history=history.update(record_exports), errors=tuple(errors))
+        except PublishError as error:
+            errors.append(log_error(error))
+
+    # The scan lease passes what the sinks received to the next scan.
+    in_memory = replace(history, record=record_exports(history.record))
+    return replace(scan, history=in_memory, errors=tuple(errors), has_unsaved_findings=True)
+
+
+def _write_event_log(
+    context: ScanContext, history: StoredRecord[FindingHistory], errors: list[str]
+) -> set[str]:
+    """Write the pending events and return their names. If that fails, add to `errors` and return none."""
+    if not history.is_saved:
+        return set()  # The next scan derives the same events again.
+    events = history.record.pending_events
     try:
-        if history.is_saved:
-            return replace(scan, history=history.update(update), errors=tuple(errors))
+        write_events(context.bucket, SCAN_LOG, context.stack, events)
     except PublishError as error:
         errors.append(log_error(error))
-    history = replace(history, record=update(history.record))
-    return replace(scan, history=history, errors=tuple(errors), has_unsaved_findings=True)
+        return set()
+    return set(events)
 
 
-def _is_about_sink(problem: Problem) -> bool:
-    return problem.kind == "undelivered" and problem.key != CHAT
+def _track_sink_problems(
+    history: FindingHistory, failures: Mapping[str, str], document: ScanReport
+) -> FindingHistory:
+    """Open a problem for each sink in `failures`, and end those of the other sinks."""
+
+    def was_checked(problem: Problem) -> bool:
+        if document.error:  # A scan that failed may not have tried a sink.
+            return False
+        return problem.kind == "undelivered" and problem.key != CHAT
+
+    now = document.finished_at
+    found = [build_delivery_problem(name, message, now) for name, message in failures.items()]
+    return history.track_problems(found, was_checked, now)
 
 
 def _send_to_sinks(
@@ -92,4 +117,9 @@ def _send_to_sinks(
         sinks.append(SecurityHubSink(comparison.attributor.events.clients, event.region))
     if event.event_bus:
         sinks.append(EventBridgeSink(clients, event.event_bus))
-    return {sink.name: result for sink in sinks if (result := send_updates(sink, scan.history, scan.report))}
+
+    results = {}
+    for sink in sinks:
+        if result := send_updates(sink, scan.history, scan.report):
+            results[sink.name] = result
+    return results

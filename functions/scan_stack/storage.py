@@ -67,7 +67,7 @@ def store_scan(
     """
     bucket = context.bucket
     document = comparison.document
-    errors = list[str]()
+    errors: list[str] = []
     latest_notices = None
     # Unsaved notices wait for a full scan, whose alert shows the whole stack.
     if not document.is_partial:
@@ -82,12 +82,15 @@ def store_scan(
         finder = replace(comparison.author_finder, history=before.record, now=document.finished_at)
 
     def update(history: FindingHistory) -> FindingHistory:
-        history = mark_delivered(restore_findings(history, unsaved.findings), unsaved.sent.sinks)
+        history = restore_findings(history, unsaved.findings)
+        history = mark_delivered(history, unsaved.sent.sinks)
         history = history.add_incidents(unsaved.sent.incidents)
         # The scan may reopen a finding whose end the gate recorded.
         history = queue_events(history)
         after = apply_attributions(apply_scan(history, evidence, finder), authors)
-        owner = after.owner if comparison.owner is None else redactor.sanitize_text(comparison.owner)
+        owner = after.owner
+        if comparison.owner is not None:
+            owner = redactor.sanitize_text(comparison.owner)
         after = after.model_copy(update={"nested": sorted({*after.nested, *nested}), "owner": owner})
         return queue_events(after, history.suppressed)
 
@@ -124,8 +127,11 @@ def _save_history(
     errors: list[str],
 ) -> StoredRecord[FindingHistory]:
     """Return the updated history, which is only in memory if S3 fails."""
-    if before.is_saved and (saved := _try(partial(before.update, update), errors)):
-        return saved
+    if before.is_saved:
+        saved = _try(partial(before.update, update), errors)
+        if saved:
+            return saved
+
     history = before.record
     if before.error and before.error.is_newer:
         history = history.add_notices([Notice(kind="historyNotSaved", message=errors[-1])])
@@ -154,16 +160,17 @@ def _store_report(
 
 def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
     tracked = {finding.key: finding for finding in history.open_findings}
-    findings = [
-        replace(finding, status=entry.status)
-        if (entry := tracked.get(document.get_key(finding)))
-        else finding
-        for finding in document.findings
-    ]
+    findings = []
+    for finding in document.findings:
+        if entry := tracked.get(document.get_key(finding)):
+            findings.append(replace(finding, status=entry.status))
+        else:
+            findings.append(finding)
     return document.model_copy(update={"findings": findings}).add_notices(history.pending_notices)
 
 
 def _try(operation: Callable[[], T], errors: list[str]) -> T | None:
+    """Return the result of an S3 operation. If it fails, add to `errors` and return None."""
     try:
         return operation()
     except PublishError as error:

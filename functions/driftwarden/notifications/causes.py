@@ -48,7 +48,7 @@ class Hold(StrEnum):
 
 
 class Cause(NamedTuple):
-    """What updates must share to be one fact. Their values may differ (see `TrackedFinding.variant`).
+    """What updates must share to be one fact. Their values may differ (see `ValueDetails.variant`).
 
     Attributes:
         kind: The `kind` of an alert about it.
@@ -141,14 +141,22 @@ def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
         # The heading of a cause has the reason of its first finding.
         kind = "ended"
         is_over = not finding.closure.remains_live
-        rule = finding.state.value + (finding.closure.end_note if is_over else "")
-    elif not finding.type:
-        kind = "failed" if finding.logical_id == SCAN_FAILURE_ID else "incomplete"
-    topic = format_topic(finding.type, finding.path) if finding.type else finding.logical_id
+        rule = finding.state.value
+        if is_over:
+            rule += finding.closure.end_note
+    elif finding.logical_id == SCAN_FAILURE_ID:
+        kind = "failed"
+    elif finding.is_scan_health:
+        kind = "incomplete"
+
+    if finding.is_scan_health:
+        topic = finding.logical_id
+    else:
+        topic = format_topic(finding.type, finding.path)
+
     # The end of an acceptance or a rule is news of its own.
-    is_routine = is_metadata(finding.assessment.rule, finding.level) and not (
-        finding.timeline.was_suppressed and finding.is_open
-    )
+    is_reopened = finding.timeline.was_suppressed and finding.is_open
+    is_routine = is_metadata(finding.assessment.rule, finding.level) and not is_reopened
     return _share(Cause(finding.level, kind, topic, rule, is_over, is_routine))
 
 

@@ -139,7 +139,11 @@ class Comparison:
             return
 
         status = SentAlert(revision=0, at=self._now)
-        if self._history and (finding := self._history.find_suppressed(notice)):
+        finding = None
+        if self._history:
+            finding = self._history.find_suppressed(notice)
+
+        if finding:
             cause = get_cause(finding)._replace(level=notice.severity)
             update = replace(self._describe(finding, "notice", cause, status, item=notice), id=notice_id)
         else:
@@ -176,11 +180,11 @@ def _compute_exit_status(history: FindingHistory) -> int:
 
 def _classify_change(finding: TrackedFinding, cause: Cause, sent: SentAlert | None) -> Change:
     """Return how an open finding differs from its last alert."""
-    if sent is None or sent.level is None:
+    if sent is None or not sent.is_open:
         return "new"
     # A "new" tag can go into a reminder. One that returns must not: its end may have been sent unrecorded.
     if finding.state is FindingState.NEW and not cause.is_metadata:
         return "new"
-    if finding.level.rank < sent.level.rank:
+    if not sent.is_open_at_least(finding.level):
         return "raised"
     return "changed"

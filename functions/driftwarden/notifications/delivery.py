@@ -1,4 +1,11 @@
-"""Publishes and records the messages that are due. `deliver` is the only place that sends an alert."""
+"""Publishes and records the messages that are due. `deliver` is the only place that sends an alert.
+
+The scope of a delivery is the sender's own record: that of a fleet, a listed stack, an account or a rule
+file. A fleet also sends the updates of its stacks, and records each in that stack's history.
+
+A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. A page is a
+message to the urgent topic. It opens an incident (see `incidents.py`).
+"""
 
 from __future__ import annotations
 
@@ -6,18 +13,17 @@ import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
 from typing import Final, Generic, TypeVar
 
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import DriftwardenError, NoSubscriber, PublishError, summarize_error
-from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord, build_delivery_problem
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.sent import Incident, IncidentMember, SentRecord
+from driftwarden.findings.sent import Incident, IncidentMember
 from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import build_incident, select_members
@@ -25,8 +31,6 @@ from driftwarden.notifications.policy import Decision, Situation, decide
 from driftwarden.notifications.recording import record_ended_members, record_messages, record_updates
 from driftwarden.notifications.updates import list_updates
 
-CLAIM_TIMEOUT: Final = timedelta(minutes=5)
-"""After this time, another sender takes over, because the first one may have crashed."""
 CHAT: Final = "chat"
 """The key of the problem that chat messages cannot be published."""
 
@@ -43,7 +47,7 @@ class DeliveryOutcome(Generic[R]):
         scope: The record of the fleet, listed stack, account or rule file afterwards.
         sent: The messages that subscribers received, apart from those for chat.
         held: The updates that wait.
-        unsent: The stacks that have an update that could not be sent or recorded, likewise.
+        unsent: The stacks that have an update that could not be sent or recorded, apart from those for chat.
         unsaved_incidents: The open incidents that the stored `scope` may lack, by name.
         errors: Redacted messages.
         failures: Those `errors` that no other alert or alarm reports.
@@ -62,57 +66,23 @@ class DeliveryOutcome(Generic[R]):
     lacks_subscriber: bool = False
 
 
-def claim_record(stored: StoredRecord[R], now: str, *, takes_over: bool = False) -> StoredRecord[R] | None:
-    """Become the only sender for a record until `deliver` ends, or return None if another sender is.
-
-    If S3 fails, the record is returned without a claim, because a duplicate alert is better than none.
-    """
-    if not stored.is_saved:
-        return stored
-    is_claimed = False
-
-    def claim(record: R) -> R:
-        nonlocal is_claimed
-        is_claimed = takes_over or not _has_active_claim(record.sent, now)
-        if not is_claimed:
-            return record
-        sent = record.sent.model_copy(update={"claimed_at": now})
-        return record.model_copy(update={"sent": sent})
-
-    try:
-        stored = stored.update(claim)
-    except PublishError as error:
-        log.warning("%s", error)
-        return stored
-    if not is_claimed:
-        return None
-    return stored
-
-
-def _has_active_claim(sent: SentRecord, now: str) -> bool:
-    if not sent.claimed_at:
-        return False
-    # A concurrent sender may have written a slightly later time.
-    earlier, later = sorted((sent.claimed_at, now))
-    return not has_elapsed(earlier, later, CLAIM_TIMEOUT)
-
-
 def deliver_shared(
     stored: StoredRecord[R], situation: Situation, context: SenderContext
 ) -> DeliveryOutcome[R]:
     """Deliver what is due in the record of a rule file or an account, which many senders share."""
     record = stored.record
     now = situation.now
-    decision = decide(
-        list_updates(record, now, routes=context.topics), record.sent, _complete(situation, stored, context)
-    )
+    updates = list_updates(record, now, routes=context.topics)
+    decision = decide(updates, record.sent, _complete_situation(situation, stored, context))
     is_due = decision.messages or decision.silent or decision.ended_members
     if not is_due:
         return DeliveryOutcome(scope=stored)
     claimed = claim_record(stored, now)
     if claimed is None:
         return DeliveryOutcome(scope=stored)
-    return deliver(claimed, list_updates(claimed.record, now, routes=context.topics), situation, context)
+    # The claim may have loaded a newer record.
+    updates = list_updates(claimed.record, now, routes=context.topics)
+    return deliver(claimed, updates, situation, context)
 
 
 def deliver(
@@ -130,7 +100,7 @@ def deliver(
             sets `loaded`.
         context: The topics, and the loaders of what the messages are about.
     """
-    situation = _complete(situation, scope, context)
+    situation = _complete_situation(situation, scope, context)
     decision = decide(updates, scope.record.sent, situation)
     delivery = _Delivery(DeliveryOutcome(scope=scope, held=decision.held), context, situation.now)
     delivery.store_incidents(decision.messages)
@@ -140,7 +110,7 @@ def deliver(
     return delivery.outcome
 
 
-def _complete(situation: Situation, scope: StoredRecord[R], context: SenderContext) -> Situation:
+def _complete_situation(situation: Situation, scope: StoredRecord[R], context: SenderContext) -> Situation:
     """Add the routes, and what is known to be stored."""
     incidents = scope.record.sent.incidents.values()
     is_pending = any(member.is_pending for incident in incidents for member in incident.members)
@@ -186,9 +156,9 @@ class _Delivery(Generic[R]):
         self.outcome = outcome
         self._context = context
         self._now = now
-        self._opened: dict[str, Incident] = {}
+        self._opened_incidents: dict[str, Incident] = {}
         self._ended_members: dict[str, list[IncidentMember]] = {}
-        self._posted: list[Message] = []
+        self._chat_messages: list[Message] = []
         self._has_chat = Route.CHAT in context.topics
         self._chat_error = ""
 
@@ -197,19 +167,21 @@ class _Delivery(Generic[R]):
         outcome = self.outcome
         for page in messages:
             if page.incident:
-                self._opened[page.incident] = build_incident(page, self._now, is_pending=True)
+                self._opened_incidents[page.incident] = build_incident(page, self._now, is_pending=True)
         if not outcome.scope.is_saved:
-            outcome.unsaved_incidents = outcome.scope.record.add_incidents(self._opened).sent.incidents
+            outcome.unsaved_incidents = outcome.scope.record.add_incidents(
+                self._opened_incidents
+            ).sent.incidents
             return
         try:
-            outcome.scope = outcome.scope.update(lambda record: record.add_incidents(self._opened))
+            outcome.scope = outcome.scope.update(lambda record: record.add_incidents(self._opened_incidents))
         except Exception as error:
             self._add_failure(error)
-            outcome.unsaved_incidents = self._opened
+            outcome.unsaved_incidents = self._opened_incidents
 
     def close_incidents(self, ended_members: Mapping[str, list[IncidentMember]]) -> None:
         """Publish the end of each incident that has no member left."""
-        record = self.outcome.scope.record.add_incidents(self._opened)
+        record = self.outcome.scope.record.add_incidents(self._opened_incidents)
         still_open = record_ended_members(record, ended_members).sent.incidents
         for name, members in ended_members.items():
             try:
@@ -229,12 +201,17 @@ class _Delivery(Generic[R]):
         publish_notification(self._context.clients, topic, alarm.render_end())
 
     def publish(self, messages: Sequence[Message]) -> None:
+        """Publish each message on its route."""
         for message in messages:
             if message.route is Route.CHAT:
                 self._post_to_chat(message)
                 continue
             try:
-                self._publish(message)
+                if message.route is Route.URGENT:
+                    self._publish_page(message)
+                else:
+                    self._publish_alert(message)
+                self.outcome.sent.append(message)
             except NoSubscriber as error:
                 self._log_error(error)
                 self.outcome.lacks_subscriber = True
@@ -242,37 +219,40 @@ class _Delivery(Generic[R]):
                 self._add_failure(error)
                 self.outcome.has_failed = True
 
-    def _publish(self, message: Message) -> None:
-        # Imported lazily: most scans send no alert.
+    def _publish_page(self, page: Message) -> None:
+        # Imported lazily, here and below: most scans send no alert.
         from driftwarden.notifications.alert.alarm import Alarm
         from driftwarden.notifications.alert.build import build_alert_document
-        from driftwarden.notifications.alert.render import render_alert
-        from driftwarden.notifications.sinks.sns import publish_alert, publish_notification
+        from driftwarden.notifications.sinks.sns import publish_notification
 
         context = self._context
-        scope = self.outcome.scope.record
-        topic = context.topics[message.route]
-        document = build_alert_document(message, scope, context)
-        if message.route is Route.URGENT:
-            alarm = Alarm(context.deployment, message.incident, topic, self._now)
-            has_pager = context.has_pager()
-            publish_notification(context.clients, topic, alarm.render_page(document))
-            if has_pager:
-                self._mark_received(message)
-        else:
-            try:
-                publish_alert(
-                    context.clients, topic, render_alert(document), message.owner, context.owner_prefix
-                )
-            except NoSubscriber:
-                # A team may use only chat, whose messages are published first.
-                if not self._has_chat or self._chat_error:
-                    raise
-        self.outcome.sent.append(message)
+        topic = context.topics[Route.URGENT]
+        document = build_alert_document(page, self.outcome.scope.record, context)
+        alarm = Alarm(context.deployment, page.incident, topic, self._now)
+
+        has_pager = context.has_pager()
+        publish_notification(context.clients, topic, alarm.render_page(document))
+        if has_pager:
+            self._mark_received(page)
+
+    def _publish_alert(self, message: Message) -> None:
+        from driftwarden.notifications.alert.build import build_alert_document
+        from driftwarden.notifications.alert.render import render_alert
+        from driftwarden.notifications.sinks.sns import publish_alert
+
+        context = self._context
+        topic = context.topics[Route.TOPIC]
+        document = build_alert_document(message, self.outcome.scope.record, context)
+        try:
+            publish_alert(context.clients, topic, render_alert(document), message.owner, context.owner_prefix)
+        except NoSubscriber:
+            # A team may use only chat, whose messages are published first.
+            if not self._has_chat or self._chat_error:
+                raise
 
     def _mark_received(self, page: Message) -> None:
         incident = build_incident(page, self._now, is_pending=False)
-        self._opened[page.incident] = incident
+        self._opened_incidents[page.incident] = incident
         if unsaved := self.outcome.unsaved_incidents.get(page.incident):
             self.outcome.unsaved_incidents[page.incident] = unsaved.merge(incident)
 
@@ -287,13 +267,14 @@ class _Delivery(Generic[R]):
             if self._has_chat:  # The single template has the topic, whether or not a channel uses it.
                 text = build_chat_message(build_alert_document(message, self.outcome.scope.record, context))
                 self._has_chat = publish_to_chat(context.clients, context.topics[Route.CHAT], text)
-            self._posted.append(message)
+            self._chat_messages.append(message)
         except Exception as error:
             self._chat_error = self._log_error(error)
 
     def record(self, decision: Decision) -> None:
+        """Store what was sent or needed no message: first in a fleet's stacks, and then in the scope."""
         delivered: dict[Update, str] = {}
-        published = [*self.outcome.sent, *self._posted]
+        published = [*self.outcome.sent, *self._chat_messages]
         for message in published:
             for update in message.updates:
                 delivered[update] = message.grouping
@@ -350,15 +331,16 @@ class _Delivery(Generic[R]):
         outcome = self.outcome
         if not outcome.scope.is_saved:
             return
-        has_changed = outcome.sent or silent or self._ended_members or self._posted or self._chat_error
+        has_tried_chat = self._chat_messages or self._chat_error
+        has_changed = outcome.sent or silent or self._ended_members or has_tried_chat
         if not has_changed and not outcome.scope.record.sent.claimed_at:
             return
         received = list(outcome.sent)
         if self._has_chat:
-            received += self._posted
+            received += self._chat_messages
 
         def change(record: R) -> R:
-            record = updates.apply(record, has_chat=self._has_chat).add_incidents(self._opened)
+            record = updates.apply(record, has_chat=self._has_chat).add_incidents(self._opened_incidents)
             record = record_ended_members(record, self._ended_members)
             sent = record_messages(record.sent, received, silent, self._now, failed)
             sent = sent.model_copy(update={"claimed_at": ""})
@@ -370,7 +352,7 @@ class _Delivery(Generic[R]):
             self._add_failure(error)
 
     def _track_chat_problem(self, record: R) -> R:
-        if not self._posted and not self._chat_error:
+        if not self._chat_messages and not self._chat_error:
             return record
         found = []
         if self._chat_error:

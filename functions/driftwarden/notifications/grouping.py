@@ -48,17 +48,27 @@ class Message:
 
 def group_updates(route: Route, owner: str, updates: Iterable[Update]) -> list[Message]:
     """Return the messages that together have each update once, most severe first."""
-    selected = []
-    counts = Counter[str]()
-    overflow = dict[str, list[Update]]()
+    messages = []
+    counts: Counter[str] = Counter()
+    overflow: dict[str, list[Update]] = {}
     for message in sorted(_group_by_cause(route, owner, list(updates)), key=lambda message: message.rank):
-        account, *others = {update.stack.account if update.stack else "" for update in message.updates}
-        counts[account] += not others
-        if others or counts[account] <= MESSAGES_PER_ACCOUNT:
-            selected.append(message)
+        account, *other_accounts = {_get_account(update) for update in message.updates}
+        if other_accounts:
+            messages.append(message)
+        elif counts[account] < MESSAGES_PER_ACCOUNT:
+            counts[account] += 1
+            messages.append(message)
         else:
             overflow.setdefault(account, []).extend(message.updates)
-    return [*selected, *(Message(route, owner, "overflow", rest) for rest in overflow.values())]
+
+    messages.extend(Message(route, owner, "overflow", rest) for rest in overflow.values())
+    return messages
+
+
+def _get_account(update: Update) -> str:
+    if update.stack is None:
+        return ""
+    return update.stack.account
 
 
 def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator[Message]:
@@ -78,4 +88,9 @@ def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator
 
     for key, group in group_by(updates, get_key).items():
         is_single = len({update.stack for update in group}) == 1 and group[0].stack is not None
-        yield Message(route, owner, "" if is_single else "deleted" if key == "deleted" else "cause", group)
+        if is_single:
+            yield Message(route, owner, "", group)
+        elif key == "deleted":
+            yield Message(route, owner, "deleted", group)
+        else:
+            yield Message(route, owner, "cause", group)

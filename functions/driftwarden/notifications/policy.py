@@ -1,4 +1,9 @@
-"""Decides which messages are due. `decide` is the only place that does, and it does no I/O."""
+"""Decides which messages are due. `decide` is the only place that does, and it does no I/O.
+
+An update with news has one of three outcomes. It is due, and goes into a message. It is held, and a later
+delivery decides again. Or it is silent, and is only recorded because another message stands for it. For
+example, a known tag that spreads to one more stack is left to the reminder.
+"""
 
 from __future__ import annotations
 
@@ -127,14 +132,12 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     news += urgent_news
 
     rules = _Rules(sent, situation, news, still_open)
-    due = list[Update]()
-    silent = list[Update]()
-    held = list[Update]()
+    due: list[Update] = []
+    silent: list[Update] = []
+    held: list[Update] = []
     for update in news:
         if grouping := rules.find_silence(update):
-            # The account's problem has its own reminders and its own end.
-            level = None if grouping == "account" else update.status.level
-            silent.append(replace(update, status=replace(update.status, level=level, grouping=grouping)))
+            silent.append(_mark_silent(update, grouping))
         elif hold := rules.find_hold(update):
             held.append(replace(update, hold=hold))
         else:
@@ -145,6 +148,14 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     reminders = list(_build_reminders(still_open, sent, situation))
     messages = [*repeated_pages, *_build_messages(due, reminders, situation)]
     return Decision(messages, silent, held, _find_ended_members(urgent, sent, situation))
+
+
+def _mark_silent(update: Update, grouping: str) -> Update:
+    status = replace(update.status, grouping=grouping)
+    if grouping == "account":
+        # The account's problem has its own reminders and its own end.
+        status = status.as_ended()
+    return replace(update, status=status)
 
 
 def _find_ended_members(
@@ -182,8 +193,13 @@ def _was_reminded(times: Mapping[str, str], interval: timedelta, situation: Situ
     """Return whether an owner had a reminder of this interval within it, or any reminder within a day."""
     # Runs do not start at exact times.
     tolerance = min(timedelta(minutes=situation.interval_minutes), DAY) / 2
-    for seconds, at in times.items() if interval > tolerance else ():
-        wait = interval if int(seconds) >= interval.total_seconds() else min(interval, DAY)
+    if interval <= tolerance:
+        return False
+
+    for seconds, at in times.items():
+        wait = interval
+        if int(seconds) < interval.total_seconds():
+            wait = min(interval, DAY)
         if not has_elapsed(at, situation.now, wait - tolerance):
             return True
     return False
@@ -198,12 +214,13 @@ class _Rules:
         self._sent = sent
         self._situation = situation
         self._is_between_runs = bool(situation.fleet) and not situation.is_run
-        live = (u for u in (*news, *still_open) if u.cause.is_metadata and u.cause.kind == "drift")
-        self._open_metadata = {*situation.open_metadata, *((u.owner, u.cause.topic) for u in live)}
-        deleted = {u.stack for u in news if u.cause.kind == "destroyed" and u.stack in situation.short_lived}
-        self._counted = deleted - {
-            u.stack for u in news if u.cause.kind != "destroyed" and u.cause.level is not SeverityLevel.LOW
-        }
+        self._only_counted_stacks = _find_only_counted_stacks(news, situation)
+
+        self._open_metadata = set(situation.open_metadata)
+        for update in (*news, *still_open):
+            if update.cause.is_metadata and update.cause.kind == "drift":
+                self._open_metadata.add((update.owner, update.cause.topic))
+
         recent = [at for at in sent.notice_times if not has_elapsed(at, situation.now, NOTICE_WINDOW)]
         self._has_too_many = len(recent) >= _NOTICE_MESSAGES
 
@@ -214,7 +231,7 @@ class _Rules:
             return "cause"
         if update.automation and not self._situation.alerts_every_scan(update):
             return "automation"
-        if update.stack in self._counted:
+        if update.stack in self._only_counted_stacks:
             return "deleted"
         if self._situation.has_account_record and cause.rule == RoleNotAssumed.__name__:
             return "account"
@@ -252,6 +269,18 @@ class _Rules:
         return update.cause.is_metadata and key in self._sent.metadata_causes
 
 
+def _find_only_counted_stacks(news: Sequence[Update], situation: Situation) -> set[StackId | None]:
+    """Return the deleted short-lived stacks without news above low. The weekly reminder counts them."""
+    deleted = set()
+    noteworthy = set()
+    for update in news:
+        if update.cause.kind == "destroyed":
+            deleted.add(update.stack)
+        elif update.cause.level is not SeverityLevel.LOW:
+            noteworthy.add(update.stack)
+    return deleted.intersection(situation.short_lived) - noteworthy
+
+
 def _build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Situation) -> Iterator[Message]:
     def get_period(update: Update) -> str:
         is_every_scan = situation.alerts_every_scan(update) and update.status.grouping != "inventory"
@@ -263,7 +292,9 @@ def _build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Sit
     items = {(update.owner, get_period(update), update.status.at) for update in updates}
     for (route, owner), interval in sorted(find_due_reminders(items, sent, situation).items()):
         covered = [u for u in by_owner.get(owner, ()) if situation.get_interval(get_period(u)) <= interval]
-        counts = sent.counts.get(owner) if interval >= WEEK else None
+        counts = None
+        if interval >= WEEK:
+            counts = sent.counts.get(owner)
         yield Message(route, owner, "reminder", covered, interval, counts)
 
 
@@ -295,21 +326,25 @@ def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> I
     still_open = [update for update in reminder.updates if update.id not in news_ids]
     for message in group_updates(route, reminder.owner, (*news, *still_open)):
         has_reminder = any(update.change == "open" for update in message.updates)
-        yield (
-            replace(message, interval=reminder.interval, counts=reminder.counts) if has_reminder else message
-        )
+        if has_reminder:
+            yield replace(message, interval=reminder.interval, counts=reminder.counts)
+        else:
+            yield message
 
 
 def _group_news(route: Route, owner: str, updates: list[Update], situation: Situation) -> Iterator[Message]:
-    initial = situation.initial_stacks
-    is_inventory = group_by(
-        updates,
-        lambda u: (
-            u.stack in initial and (u.is_initial or u.change == "notice") and u.cause.kind != "destroyed"
-        ),
-    )
-    yield from group_updates(route, owner, is_inventory.get(False, ()))
-    if found := is_inventory.get(True):
+    """Yield the messages for news. What a fleet's first scans found shares one message, the inventory."""
+    inventory = []
+    others = []
+    for update in updates:
+        is_first_result = update.is_initial or update.change == "notice"
+        if update.stack in situation.initial_stacks and is_first_result and update.cause.kind != "destroyed":
+            inventory.append(update)
+        else:
+            others.append(update)
+
+    yield from group_updates(route, owner, others)
+    if inventory:
         stacks = situation.watched_stacks
-        watched = len(stacks), len({stack.account for stack in stacks})
-        yield Message(route, owner, "inventory", found, watched=watched)
+        accounts = {stack.account for stack in stacks}
+        yield Message(route, owner, "inventory", inventory, watched=(len(stacks), len(accounts)))

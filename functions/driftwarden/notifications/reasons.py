@@ -37,21 +37,23 @@ def explain_alerts(
     """
     updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
     holds = {update.id: update.hold for update in decide(updates, sent, situation).held}
-    waiting = {
-        u.id: _explain_due(holds.get(u.id), situation, has_failed) for u in updates if u.change != "open"
-    }
-    reminded = {
-        update.id: _explain_reminder(update, situation) for update in updates if update.change == "open"
-    }
+
+    waiting = {}
+    reminded = {}
+    for update in updates:
+        if update.change == "open":
+            reminded[update.id] = _explain_reminder(update, situation)
+        else:
+            waiting[update.id] = _explain_due(holds.get(update.id), situation, has_failed)
+
     ids = {finding.key: finding.revisions.id for finding in history.findings}
     reasons: dict[str, tuple[TrackedFinding, str]] = {}
     for finding in (*history.open_findings, *history.suppressed, *history.findings):
         key = ids.get(finding.key, "")
-        sentences = (
-            *_explain_state(finding, history.sent.alerts.get(key)),
-            waiting.get(key) or reminded.get(key),
-        )
-        reasons.setdefault(finding.key, (finding, " ".join(filter(None, sentences))))
+        sentences = list(_explain_state(finding, history.sent.alerts.get(key)))
+        if next_alert := waiting.get(key) or reminded.get(key):
+            sentences.append(next_alert)
+        reasons.setdefault(finding.key, (finding, " ".join(sentences)))
     return list(reasons.values())
 
 
@@ -66,7 +68,7 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
         yield f"Ended at {finding.timeline.since}: {finding.end_reason}."
     if finding.state is FindingState.UNKNOWN:
         yield "The last scan could not check it."
-    if sent and (sent.level or sent.grouping in ("reminder", "account", "automation")):
+    if sent and (sent.is_open or sent.grouping in ("reminder", "account", "automation")):
         yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(sent.at)
     elif sent and not finding.is_open and sent.at >= finding.timeline.since:
         yield f"That was announced at {sent.at}."
@@ -75,7 +77,9 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
 
 
 def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> str:
-    when = f"the next run of fleet {situation.fleet}" if situation.fleet else "the next scan"
+    when = "the next scan"
+    if situation.fleet:
+        when = f"the next run of fleet {situation.fleet}"
     if hold:
         return f"The alert is held, because {hold}."
     if has_failed:
@@ -87,5 +91,7 @@ def _explain_reminder(update: Update, situation: Situation) -> str:
     interval = situation.get_interval(update.period)
     if name := {DAY: "daily", WEEK: "weekly"}.get(interval):
         return f"It is in the {name} reminder."
-    every = f"{interval / timedelta(hours=1):,g} hour(s)" if interval else "scan"
+    every = "scan"
+    if interval:
+        every = f"{interval / timedelta(hours=1):,g} hour(s)"
     return f"The rule file sets its reminder to every {every}."

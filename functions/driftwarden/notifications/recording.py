@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Final, TypeVar
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.facts import FactRecord
+from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import IncidentMember, ReminderCounts, SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
@@ -36,17 +36,22 @@ def record_updates(
     """
     routes = {route: dict(get_sent_alerts(record.sent, route)) for route in Route}
     # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
-    for update, grouping in sorted(sent, key=lambda pair: pair[0].status.revision):
+    for update, grouping in sorted(sent, key=_get_revision):
         routes[update.route][update.id] = replace(update.status, grouping=grouping)
-    done = {u.id: u.status for u, _ in sent if u.status.level is None and u.id not in unsent_ids}
-    notices = [notice for notice in record.pending_notices if get_notice_id(notice) not in done]
-    problems = [
-        problem
-        for problem in record.problems
-        if not (problem.ended_at and problem.key in done and done[problem.key].revision == problem.revision)
-    ]
-    findings = record.findings if isinstance(record, FindingHistory) else ()
-    ids = {*map(get_notice_id, notices), *(p.key for p in problems), *(f.revisions.id for f in findings)}
+
+    # The revision of each end or notice that all routes now have, by id.
+    finished = {}
+    for update, _ in sent:
+        if not update.status.is_open and update.id not in unsent_ids:
+            finished[update.id] = update.status.revision
+    notices = [notice for notice in record.pending_notices if get_notice_id(notice) not in finished]
+    problems = [problem for problem in record.problems if not _is_end_delivered(problem, finished)]
+
+    # Forget the alerts about facts that the record no longer has.
+    ids = {get_notice_id(notice) for notice in notices}
+    ids.update(problem.key for problem in problems)
+    if isinstance(record, FindingHistory):
+        ids.update(finding.revisions.id for finding in record.findings)
     for route, alerts in routes.items():
         routes[route] = {key: alert for key, alert in alerts.items() if key in ids}
     chat = None
@@ -61,6 +66,16 @@ def record_updates(
             ),
         }
     )
+
+
+def _get_revision(entry: tuple[Update, str]) -> int:
+    update, _ = entry
+    return update.status.revision
+
+
+def _is_end_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
+    """Return whether all routes have the end of a problem, and it has not returned since."""
+    return bool(problem.ended_at) and finished.get(problem.key) == problem.revision
 
 
 def record_ended_members(record: R, ended: Mapping[str, Sequence[IncidentMember]]) -> R:
@@ -101,17 +116,22 @@ def record_messages(
     for update in silent:
         if counted := _count_update(counts.get(update.owner) or ReminderCounts(since=now), update):
             counts[update.owner] = counted
-    causes = {update.cause for update in updates if update.change != "open"}
+
+    recent_causes = _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
+    for cause in {update.cause for update in updates if update.change != "open"}:
+        recent_causes[compute_id(*cause)] = now
+
     times = [at for at in sent.notice_times if not has_elapsed(at, now, NOTICE_WINDOW)]
-    has_notice = any(update.change == "notice" and update.stack is None for update in updates)
+    if any(update.change == "notice" and update.stack is None for update in updates):
+        times.append(now)
+
     fields = {
         "reminders": _add_reminders(sent.reminders, messages, now),
         "chat_reminders": chat_reminders,
         "counts": counts,
-        "recent_causes": _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
-        | {compute_id(*cause): now for cause in causes},
-        "metadata_causes": _track_metadata(sent.metadata_causes, messages, silent, now),
-        "notice_times": [*times, now] if has_notice else times,
+        "recent_causes": recent_causes,
+        "metadata_causes": _track_metadata(sent.metadata_causes, updates, silent, now),
+        "notice_times": times,
     }
     return sent.model_copy(update=fields)
 
@@ -157,18 +177,20 @@ def _add_reminders(
 
 
 def _track_metadata(
-    known: Mapping[str, str], messages: Sequence[Message], silent: Sequence[Update], now: str
+    known: Mapping[str, str], sent: Sequence[Update], silent: Sequence[Update], now: str
 ) -> dict[str, str]:
     """Remember the metadata causes that are open, until a message says that one has ended or is accepted."""
-    deleted = {u.stack for message in messages for u in message.updates if u.cause.kind == "destroyed"}
-    sent = [
-        u for message in messages for u in message.updates if u.cause.is_metadata and u.stack not in deleted
-    ]
-    # A cause that is still open is added again below.
-    announced = {compute_id(u.owner, u.cause.topic) for u in sent}
-    seen = (u for u in (*sent, *silent) if u.cause.is_metadata and u.cause.kind == "drift")
-    kept = {key: at for key, at in _keep_recent(known, now, _METADATA_MEMORY).items() if key not in announced}
-    return kept | {compute_id(update.owner, update.cause.topic): now for update in seen}
+    deleted = {update.stack for update in sent if update.cause.kind == "destroyed"}
+    announced = [update for update in sent if update.cause.is_metadata and update.stack not in deleted]
+
+    # Forget each announced cause, and then add those that are still open.
+    causes = _keep_recent(known, now, _METADATA_MEMORY)
+    for update in announced:
+        causes.pop(compute_id(update.owner, update.cause.topic), None)
+    for update in (*announced, *silent):
+        if update.cause.is_metadata and update.cause.kind == "drift":
+            causes[compute_id(update.owner, update.cause.topic)] = now
+    return causes
 
 
 def _keep_recent(times: Mapping[str, str], now: str, limit: timedelta) -> dict[str, str]:

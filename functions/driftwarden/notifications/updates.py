@@ -1,6 +1,10 @@
 """Compares the facts of a stored record with what was sent about them, without I/O.
 
-The comparison uses revisions, so an alert that is held or fails stays due, even if its finding ends.
+The comparison uses revisions, so an alert that is held or fails stays due, even if its finding ends. For
+example, a port is opened (revision 1) and closed (revision 2) while SNS is down. Neither was sent, so the
+result is a `transient` update with the severity of revision 1. `Change` in `causes.py` lists all results.
+
+This module compares for an owner's topic and for chat. `urgent.py` compares for the pager.
 """
 
 from __future__ import annotations
@@ -23,6 +27,8 @@ from driftwarden.notifications.urgent import UrgentComparison
 
 WEEKLY: Final = "weekly"
 """The `Update.period` of what is known and unlikely to be fixed soon."""
+_NO_TIME: Final = ""
+"""A value for `now` at which no wait has expired."""
 _CHAT_NOTICE_WAIT: Final = timedelta(days=1)
 """How long a sent notice is kept for chat alone. A broken channel must not fill the list of notices."""
 
@@ -49,22 +55,22 @@ def _list_chat_updates(record: FactRecord, now: str, owner: str) -> list[Update]
     """List the news for chat. Its reminders are copies of the topic's, so it needs no open facts."""
     updates = []
     for update in _OwnerComparison(record, now, owner, Route.CHAT).list_updates():
-        on_topic = record.sent.alerts.get(update.id)
-        if (
-            update.change == "notice"
-            and on_topic
-            and now
-            and has_elapsed(on_topic.at, now, _CHAT_NOTICE_WAIT)
-        ):
+        if update.change == "notice" and _is_too_late_for_chat(record.sent.alerts.get(update.id), now):
             updates.append(replace(update, is_covered=True))
         elif update.change != "open":
             updates.append(update)
     return updates
 
 
+def _is_too_late_for_chat(on_topic: SentAlert | None, now: str) -> bool:
+    if on_topic is None or now == _NO_TIME:
+        return False
+    return has_elapsed(on_topic.at, now, _CHAT_NOTICE_WAIT)
+
+
 def has_due_updates(record: FactRecord, *, only_topic: bool = False) -> bool:
     """Return whether a sender has anything to send or record, perhaps apart from pages and chat."""
-    updates = list_updates(record, now="")
+    updates = list_updates(record, now=_NO_TIME)
     if only_topic:
         updates = [update for update in updates if update.route is Route.TOPIC]
     return any(update.is_due for update in updates)
@@ -86,10 +92,17 @@ class _OwnerComparison(Comparison):
         for finding in history.findings:
             found = list(self._compare_finding(history, finding))
             updates.extend(found)
-            if waiting := next((update for update in found if update.hold is Hold.AUTHOR), None):
-                for status, verdict in self._review(finding).list_settled():
-                    updates.append(_silence(replace(waiting, status=status, hold=None), finding, verdict))
+            updates.extend(self._iter_settled_edits(finding, found))
         return _release_switching(history, updates)
+
+    def _iter_settled_edits(self, finding: TrackedFinding, updates: list[Update]) -> Iterator[Update]:
+        """If an update awaits its author, yield a silent one for each older edit that needs no alert."""
+        waiting = [update for update in updates if update.hold is Hold.AUTHOR]
+        if not waiting:
+            return
+        for status, verdict in self._review(finding).list_settled():
+            settled = replace(waiting[0], status=status, hold=None)
+            yield _silence(settled, finding, verdict)
 
     def _was_open(self, key: str) -> bool:
         """Return whether the last alert about a finding or problem said that it is open."""
@@ -150,9 +163,10 @@ class _OwnerComparison(Comparison):
             return
 
         is_managed = self._review(finding).is_managed
-        if not (has_news or is_managed) and revisions.current and sent.at < revisions.current.seen_at:
+        current = revisions.current
+        if current and sent.at < current.seen_at and not has_news and not is_managed:
             # A new release has rated it again, so its reminder interval starts again.
-            sent = replace(sent, at=revisions.current.seen_at)
+            sent = replace(sent, at=current.seen_at)
         period: str = finding.level.value
         if is_managed or sent.grouping == "inventory" or finding.logical_id == COVERAGE_GAP_ID:
             period = WEEKLY
@@ -175,6 +189,7 @@ class _OwnerComparison(Comparison):
     def _describe(
         self, finding: TrackedFinding, change: Change, cause: Cause, status: SentAlert, **fields: Any
     ) -> Update:
+        """Build an update, and apply what is known about the authors of its edits."""
         update = super()._describe(finding, change, cause, status, **fields)
         if change in ("open", "notice") or self._is_destroyed:
             return update
@@ -188,6 +203,7 @@ class _OwnerComparison(Comparison):
         return bool(self._history and self._history.destroyed_at)
 
     def _compare_problem(self, problem: Problem) -> Iterator[Update]:
+        """Yield the end of a problem, its entry for reminders, or the news that it exists."""
         sent = self._sent.get(problem.key)
         was_open = self._was_open(problem.key)
         is_known = sent is not None and sent.revision == problem.revision
@@ -222,7 +238,11 @@ def _find_unsent_value(finding: TrackedFinding, sent: SentAlert | None) -> Confi
 
 
 def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> bool:
-    """Return whether the only revisions since an alert are a value that a rule hides, and the end."""
+    """Return whether the only revisions since an alert are a value that a rule hides, and the end.
+
+    The hidden value has a revision because its author was confirmed late, which the scanner handles in
+    `findings/evidence.py`. A route that knows the value before it needs only the end.
+    """
     if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
         return False
     edit = finding.revisions.find_edit(sent.revision + 1)
@@ -252,9 +272,19 @@ def _silence(update: Update, finding: TrackedFinding, verdict: Verdict) -> Updat
 
 
 def _release_switching(history: FindingHistory, updates: list[Update]) -> list[Update]:
-    """Add held ends to an alert without drift, which subscribers take to mean that all is closed."""
+    """Release the held ends of switching findings if the stack has no drift, and gets an alert anyway.
+
+    Subscribers take an alert without drift to mean that all findings are closed.
+    """
     has_message = any(update.is_due or isinstance(update.item, Problem) for update in updates)
-    has_drift = any(finding.assessment.is_drift and finding.type for finding in history.open_findings)
+    has_drift = any(finding.is_resource_drift for finding in history.open_findings)
     if has_drift or not has_message:
         return updates
-    return [replace(update, hold=None) if update.hold is Hold.SWITCHING else update for update in updates]
+
+    released = []
+    for update in updates:
+        if update.hold is Hold.SWITCHING:
+            released.append(replace(update, hold=None))
+        else:
+            released.append(update)
+    return released

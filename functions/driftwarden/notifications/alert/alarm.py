@@ -52,7 +52,7 @@ class Alarm:
         lines = sorted(format_body(document), key=lambda line: line != location)
         summary = _fit_lines(lines, _MAX_SUMMARY_BYTES)
         steps = _fit_lines(format_steps(document), _MAX_STEPS_BYTES)
-        description = "\n\n".join(filter(None, (document.subject, summary, steps)))
+        description = "\n\n".join(part for part in (document.subject, summary, steps) if part)
         return self.wrap(render_alert(document), description)
 
     def wrap(self, alert: Alert, description: str) -> Alert:

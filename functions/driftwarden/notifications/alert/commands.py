@@ -120,8 +120,10 @@ def _list_stack_steps(scan: StackScan, kind: AlertKind) -> list[NextStep]:
 
 def _list_failure_steps(report: ScanReport, commands: StackCommands) -> list[NextStep]:
     steps = []
-    if report.is_state_missing and (advice := get_installation().advise("remove any entry for it")):
-        steps.append(NextStep(f"If the stack is gone for good, {advice}"))
+    if report.is_state_missing:
+        advice = get_installation().advise("remove any entry for it")
+        if advice:
+            steps.append(NextStep(f"If the stack is gone for good, {advice}"))
     if not report.destroyed:
         steps.append(NextStep(f"The scanner's log has the details under {report.scan_id}"))
         steps.append(NextStep("Scan again", commands.format_stack_command("scan")))

@@ -77,8 +77,11 @@ class EntryBuilder:
 
     def _rank_updates(self) -> list[Update]:
         """Give each cause one entry before any has its second."""
-        numbered = [pair for group in self._outline.causes for pair in enumerate(group)]
-        return [update for _, update in sorted(numbered, key=lambda pair: pair[0])]
+        positions = {}
+        for group in self._outline.causes:
+            for position, update in enumerate(group):
+                positions[update] = position
+        return sorted(positions, key=lambda update: positions[update])
 
     def _add_update(self, lists: EntryLists, update: Update) -> None:
         name = _get_list_name(update)
@@ -109,14 +112,14 @@ class EntryBuilder:
         if finding is None:
             return False
         if update.change == "transient":
-            return update.status.level is None and not finding.revisions.is_end_unchecked
+            return not update.status.is_open and not finding.revisions.is_end_unchecked
         return update in self._outline.replaced_ends.values()
 
     def _add_unlisted(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
         """Fill the remaining room with the other open findings in the scope of the scan."""
         stack = scan.history.stack_id
         for finding in scan.unlisted:
-            if not finding.type or not scan.report.covers(finding.logical_id):
+            if finding.is_scan_health or not scan.report.covers(finding.logical_id):
                 continue
             entries = lists.findings
             if finding.state is FindingState.UNKNOWN:
@@ -159,7 +162,9 @@ class EntryBuilder:
 
     def _describe_last_scan(self, update: Update) -> str:
         """Return why a stack's scan failed, or its first gap."""
-        history = update.stack and self._loader.load_history(update.stack)
+        if update.stack is None:
+            return _NO_HISTORY
+        history = self._loader.load_history(update.stack)
         if not history:
             return _NO_HISTORY
         if history.last_scan is None:

@@ -105,7 +105,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         return Headline(f"{_format_name(scan.gaps[0])} not compared")
     if counts.total() == 1 and first.change == "ended":
         finding = entries.describe(first)
-        if not finding.type:
+        if not finding.names_resource:
             return Headline(finding.reason)
         return Headline(f"{_format_name(finding)} {finding.state}")
     return Headline(", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked")
@@ -133,7 +133,7 @@ def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str]) ->
             rest += f", {count:,} more"
         else:
             rest += f", {count:,} {other}"
-    if not finding.type:
+    if not finding.names_resource:
         return Headline(text, counts=rest)
     return Headline(text, _format_name(finding), rest)
 

@@ -78,13 +78,14 @@ def format_subject(level: str, kind: str, name: str, summary: Headline | str, lo
         location: The stack's region, if any, after its account where that is needed.
     """
     head = f"{level.upper()} [{kind}] "
-    place = f" {location}: " if location else ": "
+    place = ": "
+    if location:
+        place = f" {location}: "
     name = _NESTED_STACK_NAME.sub(r"\1", name)
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
-    headline = Headline(summary) if isinstance(summary, str) else summary
-    name = shorten_middle(name, max(room - len(headline.text + headline.counts), _MIN_NAME_LENGTH))
-    return (
-        escape_controls(f"{head}{name}{place}{headline.format(room - len(name))}")
-        .encode("ascii", "replace")
-        .decode()[:MAX_SUBJECT_LENGTH]
-    )
+    if isinstance(summary, str):
+        summary = Headline(summary)
+
+    name = shorten_middle(name, max(room - len(summary.text + summary.counts), _MIN_NAME_LENGTH))
+    subject = escape_controls(f"{head}{name}{place}{summary.format(room - len(name))}")
+    return subject.encode("ascii", "replace").decode()[:MAX_SUBJECT_LENGTH]

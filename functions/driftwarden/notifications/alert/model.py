@@ -99,6 +99,11 @@ class AlertFinding(AlertEntry):
     report: str = Field(default="", description="The S3 URI of a report that has the finding.")
 
     @property
+    def names_resource(self) -> bool:
+        """False for a failed or incomplete scan, and if the finding's history could not be read."""
+        return bool(self.type)
+
+    @property
     def author(self) -> ChangeActor | None:
         """Who most likely made the change, if that is known."""
         if self.status is None:

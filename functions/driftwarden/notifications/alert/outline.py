@@ -51,7 +51,7 @@ class StackScan:
     @property
     def also_open(self) -> list[TrackedFinding]:
         """The unlisted findings that count as drift. They do not rate the alert, so they page nobody."""
-        return [finding for finding in self.unlisted if finding.assessment.is_drift and finding.type]
+        return [finding for finding in self.unlisted if finding.is_resource_drift]
 
 
 @dataclass(frozen=True)
@@ -149,11 +149,17 @@ class Outline:
         return finding is not None and finding.state is FindingState.UNKNOWN
 
     def _index_by_finding(self, updates: Sequence[Update]) -> dict[str, Update]:
-        return {finding.key: update for update in updates if (finding := self.loader.load_finding(update))}
+        by_key = {}
+        for update in updates:
+            if finding := self.loader.load_finding(update):
+                by_key[finding.key] = update
+        return by_key
 
     def _list_gaps(self, stack: StackId, listed: Sequence[TrackedFinding]) -> list[ResourceResult]:
         for finding in listed:
-            if finding.logical_id == COVERAGE_GAP_ID and (report := self.loader.load_report(stack, finding)):
+            if finding.logical_id != COVERAGE_GAP_ID:
+                continue
+            if report := self.loader.load_report(stack, finding):
                 return list(filter(is_incomplete, report.stored.document.uncompared))
         return []
 

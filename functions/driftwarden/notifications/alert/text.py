@@ -113,9 +113,8 @@ def _format_texts(texts: list[EntryText]) -> list[str]:
     """Give a single entry one line for each part. Several entries are indented under their names."""
     if len(texts) == 1:
         (text,) = texts
-        return list(
-            filter(None, (text.name, text.resource, text.change, text.rating, text.origin, text.notes))
-        )
+        parts = (text.name, text.resource, text.change, text.rating, text.origin, text.notes)
+        return [part for part in parts if part]
     lines = []
     for text in texts:
         if text.id:

@@ -105,7 +105,7 @@ def _format_examples(examples: Sequence[_Entry]) -> list[str]:
 
 def _format_location(entry: _Entry) -> str:
     text = f"{shorten_middle(entry.stack, _NAME_LENGTH)}, {entry.region}, account {entry.account}"
-    if isinstance(entry, AlertFinding) and entry.type:
+    if isinstance(entry, AlertFinding) and entry.names_resource:
         name = shorten_path(entry.construct_path) or entry.logical_id
         text += f": {shorten_middle(name, _NAME_LENGTH)} ({entry.id})"
         if entry.author and (entry.state in OPEN_STATES or entry.update == "transient"):

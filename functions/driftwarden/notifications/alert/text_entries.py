@@ -50,7 +50,7 @@ def format_entry(entry: AlertFinding | AlertNotice) -> EntryText:
     except Exception as error:
         text = EntryText(entry.logical_id, entry.path, f"{entry.severity.level.upper()}: {entry.summary}.")
         notes = report_missing("The details of this finding", error)
-    if entry.type:
+    if entry.names_resource:
         text = text._replace(id=entry.id)
     return text._replace(notes=notes)
 
@@ -130,11 +130,11 @@ def _format_accepted(finding: AlertFinding) -> EntryText:
 
 def _format_ended(finding: AlertFinding) -> EntryText:
     level = finding.severity.level
-    if not finding.type:
+    if not finding.names_resource:
         return EntryText(f"{finding.reason.capitalize()}.")
     if not finding.remains_live:
         return _build_text(finding, finding.path, f"Ended (was {level}): {finding.reason}.")
-    change = ": ".join(filter(None, (finding.path, finding.severity.reason)))
+    change = ": ".join(part for part in (finding.path, finding.severity.reason) if part)
     return _build_text(finding, change, f"{level.upper()}, not fixed: {finding.reason}.")
 
 
@@ -187,7 +187,8 @@ def _format_elements(verb: str, values: list[str], omitted: int, path: str) -> s
     # The path of a list element can end with its whole value.
     if first.strip('"') not in path:
         start = 0
-        if len(first) > _VALUE_LENGTH and (statement := _POLICY_STATEMENT.search(first)):
+        statement = _POLICY_STATEMENT.search(first)
+        if statement and len(first) > _VALUE_LENGTH:
             start = statement.start()
         text += f" {_cut(first, start, 2 * _VALUE_LENGTH)}"
     if more := len(values) - 1 + omitted:

@@ -72,7 +72,10 @@ def _get_thread_id(stack: StackId) -> str:
 def _format_block(text: str, note: str) -> str:
     """Return a code block, in which a reason or a value cannot format anything. `note` follows a cut one."""
     escaped = _escape(text)
-    return f"```{escaped[:_MAX_BLOCK_LENGTH]}```" + (f"\n{note}" if escaped[_MAX_BLOCK_LENGTH:] else "")
+    block = f"```{escaped[:_MAX_BLOCK_LENGTH]}```"
+    if len(escaped) > _MAX_BLOCK_LENGTH:
+        block += f"\n{note}"
+    return block
 
 
 def _escape(text: str) -> str:

@@ -99,7 +99,10 @@ class EventBridgeSink(Sink):
     def send(self, batch: Sequence[dict[str, Any]]) -> Mapping[int, str]:
         """Call events:PutEvents and return the rejections by batch index."""
         fields = self._bus.split(":")
-        client = self._clients.retrying_client("events", fields[3] if len(fields) == _ARN_FIELDS else None)
+        region = None
+        if len(fields) == _ARN_FIELDS:
+            region = fields[3]
+        client = self._clients.retrying_client("events", region)
         response = client.put_events(Entries=list(batch))
         return {
             index: f"{entry['ErrorCode']}: {entry.get('ErrorMessage', '')}"
@@ -110,6 +113,10 @@ class EventBridgeSink(Sink):
     def build_entry(self, update: FindingUpdate, report: StoredReport) -> dict[str, Any]:
         """Return an event. Strings are truncated to keep a batch below the 256 KB request limit."""
         document = report.document
+        report_uri = None
+        if report.location:
+            report_uri = report.location.uri
+
         detail = EventDetail(
             account=document.account,
             region=document.region,
@@ -118,7 +125,7 @@ class EventBridgeSink(Sink):
             scan_id=document.scan_id,
             scanned_at=document.finished_at,
             finding=_build_finding_detail(document, update),
-            report=report.location.uri if report.location else None,
+            report=report_uri,
         )
         return {
             "Time": datetime.fromisoformat(document.finished_at),
@@ -133,21 +140,19 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
     finding = update.finding
     tracked = update.tracked
     identifiers = defaultdict(str, document.get_identifiers(finding))
+    console_url = identifiers["consoleUrl"]
+    if len(console_url) > _MAX_URL_LENGTH:  # A truncated link would be broken.
+        console_url = ""
+
     return FindingDetail(
         key=tracked.key,
         id=tracked.get_id(document.stack_id),
-        kind=finding.kind
-        if tracked.type
-        else "failed"
-        if tracked.logical_id == SCAN_FAILURE_ID
-        else "incomplete",
+        kind=_get_kind(update),
         logical_id=shorten(finding.logical_id, _MAX_NAME_LENGTH),
         type=shorten(finding.resource_type, _MAX_NAME_LENGTH),
         physical_id=shorten(identifiers["physicalId"], _MAX_NAME_LENGTH) or None,
         construct_path=shorten(tracked.resource.construct_path, _MAX_NAME_LENGTH) or None,
-        console_url=identifiers["consoleUrl"]
-        if 0 < len(identifiers["consoleUrl"]) <= _MAX_URL_LENGTH
-        else None,
+        console_url=console_url or None,
         path=shorten(tracked.path, _MAX_NAME_LENGTH),
         severity=finding.severity.level,
         reason=shorten(finding.severity.reason, 2 * _MAX_NAME_LENGTH),
@@ -160,3 +165,11 @@ def _build_finding_detail(document: ScanReport, update: FindingUpdate) -> Findin
         count=tracked.timeline.count,
         who=tracked.attribution.who,
     )
+
+
+def _get_kind(update: FindingUpdate) -> Kind | Literal["failed", "incomplete"]:
+    if not update.tracked.is_scan_health:
+        return update.finding.kind
+    if update.tracked.logical_id == SCAN_FAILURE_ID:
+        return "failed"
+    return "incomplete"

@@ -33,7 +33,7 @@ class SecurityHubSink(Sink):
 
     def accepts(self, update: FindingUpdate) -> bool:
         """Accept resource findings only; a failed or incomplete scan is not a security finding."""
-        return not update.is_scan_health
+        return not update.tracked.is_scan_health
 
     def build_entry(self, update: FindingUpdate, report: StoredReport) -> dict[str, Any]:
         """Return a finding in the AWS Security Finding Format."""

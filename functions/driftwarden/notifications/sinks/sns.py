@@ -63,8 +63,11 @@ def publish_alert(
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
-    is_owned = owner and owner_topic_prefix
-    selected = _build_owner_topic_arn(topic_arn, owner_topic_prefix, owner) if is_owned else topic_arn
+    is_owned = bool(owner and owner_topic_prefix)
+    selected = topic_arn
+    if is_owned:
+        selected = _build_owner_topic_arn(topic_arn, owner_topic_prefix, owner)
+
     try:
         with _require_subscriber(clients, selected):
             publish_notification(clients, selected, alert)
@@ -105,9 +108,9 @@ def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
         owner: Any text. If it must be shortened or sanitized, a hash suffix keeps the name unique.
     """
     name = re.sub(r"[^\w-]", "-", owner, flags=re.ASCII)[:_MAX_OWNER_LENGTH]
-    return f"{owner_topic_prefix}{name}" + (
-        "" if name == owner else f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}"
-    )
+    if name != owner:
+        name += f"-{hashlib.sha256(owner.encode()).hexdigest()[:8]}"
+    return f"{owner_topic_prefix}{name}"
 
 
 def publish_to_chat(clients: Clients, topic_arn: str, text: str) -> bool:
@@ -179,7 +182,9 @@ def _build_owner_topic_arn(topic_arn: str, owner_topic_prefix: str, owner: str) 
 def _build_attribute(name: str, value: str | list[str]) -> dict[str, str]:
     if isinstance(value, list):
         return {"DataType": "String.Array", "StringValue": json.dumps(value)}
-    return {"DataType": "Number" if name in _NUMERIC_ATTRIBUTES else "String", "StringValue": value}
+    if name in _NUMERIC_ATTRIBUTES:
+        return {"DataType": "Number", "StringValue": value}
+    return {"DataType": "String", "StringValue": value}
 
 
 def _parse_region(topic_arn: str) -> str:

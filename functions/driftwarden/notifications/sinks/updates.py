@@ -33,11 +33,6 @@ class FindingUpdate:
     tracked: TrackedFinding
     fingerprint: str
 
-    @property
-    def is_scan_health(self) -> bool:
-        """Whether the update concerns the scan itself instead of a resource."""
-        return not self.tracked.type
-
 
 def iter_pending_updates(
     stored: StoredRecord[FindingHistory], document: ScanReport, sink_name: str, refresh_period: str
@@ -49,23 +44,39 @@ def iter_pending_updates(
     """
     history = close_if_destroyed(stored.record)
     delivered = history.sent.sinks.get(sink_name, {})
-    closed = (f for f in history.findings if not f.is_open)
     reported = {document.get_key(finding): finding for finding in document.findings}
+
+    findings = history.open_findings
     # A sink that receives the end of an unsaved finding would not hear of its return.
-    for finding in (*history.open_findings, *(closed if stored.is_saved else ())):
-        last = delivered.get(finding.key, "")
-        fingerprint = _compute_fingerprint(finding, refresh_period)
-        if fingerprint == last or finding.revisions.pending_since or not (finding.is_open or _is_open(last)):
+    if stored.is_saved:
+        findings.extend(finding for finding in history.findings if not finding.is_open)
+
+    for tracked in findings:
+        last = delivered.get(tracked.key, "")
+        fingerprint = _compute_fingerprint(tracked, refresh_period)
+        if fingerprint == last or tracked.revisions.pending_since:
             continue
-        is_in_report = finding.is_open and finding.type
-        current = reported.get(finding.key) if is_in_report else _build_unlisted_finding(finding, document)
-        if current is not None:
-            change: UpdateKind = "changed" if _is_open(last) else "new"
-            if not finding.is_open:
-                change = (
-                    "accepted" if finding.suppression and finding.suppression.is_exception else "resolved"
-                )
-            yield FindingUpdate(change=change, finding=current, tracked=finding, fingerprint=fingerprint)
+        was_open = _is_open(last)
+        if not tracked.is_open and not was_open:
+            continue
+
+        if tracked.is_open and not tracked.is_scan_health:
+            finding = reported.get(tracked.key)
+        else:
+            finding = _build_unlisted_finding(tracked, document)
+        if finding is not None:
+            change = _classify_change(tracked, was_open=was_open)
+            yield FindingUpdate(change=change, finding=finding, tracked=tracked, fingerprint=fingerprint)
+
+
+def _classify_change(finding: TrackedFinding, *, was_open: bool) -> UpdateKind:
+    if not was_open:
+        return "new"
+    if finding.is_open:
+        return "changed"
+    if finding.suppression and finding.suppression.is_exception:
+        return "accepted"
+    return "resolved"
 
 
 def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints]) -> FindingHistory:
@@ -78,12 +89,11 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
     if not any(delivered.values()):
         return history
     keys = {finding.key for finding in history.findings}
-    stored = history.sent.sinks
-    sinks = {
-        name: {key: text for key, text in {**stored.get(name, {}), **new}.items() if key in keys}
-        for name, new in delivered.items()
-    }
-    return history.model_copy(update={"sent": history.sent.model_copy(update={"sinks": stored | sinks})})
+    sinks = dict(history.sent.sinks)
+    for name, new in delivered.items():
+        fingerprints = {**sinks.get(name, {}), **new}
+        sinks[name] = {key: text for key, text in fingerprints.items() if key in keys}
+    return history.model_copy(update={"sent": history.sent.model_copy(update={"sinks": sinks})})
 
 
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
