@@ -29,7 +29,6 @@ from driftwarden.secrets.mask import (
     build_list_mask,
     get_nested_value,
     index_by_identity,
-    merge_all_masks,
 )
 from driftwarden.secrets.names import NON_SECRET_PARENTS, is_named_like_secret
 from driftwarden.secrets.parts import extract_interpolated_secrets
@@ -313,7 +312,7 @@ def _iter_element_strings(items: list[Any], mask: SecretMask, include_uncertain:
     if not include_uncertain and not index_by_identity(mask.elements):
         # Among objects without names, such as a policy's statements, any can be the secret one. Only the
         # strings that the state has in plaintext are known not to be secret.
-        recorded = set(iter_strings([raw for raw, _ in mask.elements]))
+        recorded = set(iter_strings([element.value for element in mask.elements]))
 
     for item in items:
         element_mask = _get_element_mask(item, mask, include_uncertain)
@@ -336,8 +335,10 @@ def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> S
             return masks[identity]
         if not include_uncertain:
             return None
-    if not (include_uncertain or isinstance(item, Mapping) or all(child for _, child in mask.elements)):
+
+    is_secret_list = all(element.mask for element in mask.elements)
+    if not (include_uncertain or isinstance(item, Mapping) or is_secret_list):
         return None
     if item in mask.safe_elements:
         return None
-    return merge_all_masks(child for _, child in mask.elements)
+    return mask.merge_element_masks()

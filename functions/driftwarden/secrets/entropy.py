@@ -25,13 +25,13 @@ _MIN_ENTROPY_BITS: Final = 25.0
 _SAMPLE_LENGTH: Final = 128
 """Number of leading characters used to estimate entropy."""
 
-_LETTER_BITS = 4.7
-_DIGIT_BITS = 2.5
-_SEPARATOR_BITS = 2.0
-_SYMBOL_BITS = 5.0
-_WORD_BITS = 11.0
-_MAX_WORD_LENGTH = 12
-_MIN_WORD_LENGTH = 3
+_LETTER_BITS: Final = 4.7
+_DIGIT_BITS: Final = 2.5
+_SEPARATOR_BITS: Final = 2.0
+_SYMBOL_BITS: Final = 5.0
+_WORD_BITS: Final = 11.0
+_MAX_WORD_LENGTH: Final = 12
+_MIN_WORD_LENGTH: Final = 3
 _RUN: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+|[0-9]+|[^A-Za-z0-9]")
 """A word, a number or one symbol. `Winter2025!` has `Winter`, `2025` and `!`."""
 _MIN_DISTINCT_CHARS: Final = 4

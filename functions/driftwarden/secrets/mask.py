@@ -6,7 +6,7 @@ do not align, the enclosing value is masked.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any, Final
@@ -22,6 +22,14 @@ _IDENTITY_FIELDS: Final = (
 )  # fmt: skip
 
 
+@dataclass(frozen=True, slots=True)
+class RecordedElement:
+    """An element of a recorded list. `mask` is None if the element contains no secret."""
+
+    value: Any = field(repr=False)
+    mask: SecretMask | None = None
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SecretMask:
     """A tree that marks the secret paths of a value.
@@ -29,14 +37,18 @@ class SecretMask:
     Attributes:
         secret: Whether the whole value is secret.
         fields: Masks of the map entries that contain secrets.
-        elements: Each recorded list element with its mask, or None if it contains no secret.
+        elements: All elements of a recorded list, including those without a secret.
         safe_elements: Elements that may be displayed at any position in the list.
     """
 
     secret: bool = False
     fields: Mapping[str, SecretMask] = field(default_factory=dict)
-    elements: tuple[tuple[Any, SecretMask | None], ...] = field(default=(), repr=False)
+    elements: tuple[RecordedElement, ...] = field(default=(), repr=False)
     safe_elements: tuple[Any, ...] = field(default=(), repr=False)
+
+    def merge_element_masks(self) -> SecretMask | None:
+        """Return the mask for a live element that could be any of the recorded ones."""
+        return merge_all_masks(element.mask for element in self.elements)
 
     def get_child(self, name: Any) -> SecretMask | None:
         """Return a field's mask, falling back to a case-insensitive match because AWS may change case."""
@@ -56,7 +68,8 @@ def build_list_mask(elements: list[tuple[Any, SecretMask | None]]) -> SecretMask
     if not any(mask for _, mask in elements):
         return None
     return SecretMask(
-        elements=tuple(elements), safe_elements=tuple(raw for raw, mask in elements if mask is None)
+        elements=tuple(RecordedElement(value, mask) for value, mask in elements),
+        safe_elements=tuple(value for value, mask in elements if mask is None),
     )
 
 
@@ -126,10 +139,12 @@ def _descend(mask: SecretMask, part: str | int) -> SecretMask | None:
 
     named = []
     if isinstance(part, str):
-        for raw, element_mask in mask.elements:
-            if isinstance(raw, Mapping) and part in map(raw.get, _IDENTITY_FIELDS):
-                named.append(element_mask)
-    return merge_all_masks(named or (element_mask for _, element_mask in mask.elements))
+        for element in mask.elements:
+            if isinstance(element.value, Mapping) and part in map(element.value.get, _IDENTITY_FIELDS):
+                named.append(element.mask)
+    if named:
+        return merge_all_masks(named)
+    return mask.merge_element_masks()
 
 
 def merge_all_masks(masks: Iterable[SecretMask | None]) -> SecretMask | None:
@@ -147,7 +162,7 @@ def _intersect_safe_elements(first: SecretMask, second: SecretMask) -> tuple[Any
 def _mask_list(
     values: list[Any] | tuple[Any, ...], mask: SecretMask, allowed_texts: frozenset[str]
 ) -> list[Any]:
-    combined_mask = merge_all_masks(element_mask for _, element_mask in mask.elements)
+    combined_mask = mask.merge_element_masks()
     indexed = index_by_identity(mask.elements)
 
     def mask_element(item: Any) -> Any:
@@ -163,23 +178,23 @@ def _mask_list(
     return [mask_element(item) for item in values]
 
 
-def index_by_identity(
-    elements: tuple[tuple[Any, SecretMask | None], ...],
-) -> tuple[str, dict[str, SecretMask | None]] | None:
+def index_by_identity(elements: Sequence[RecordedElement]) -> tuple[str, dict[str, SecretMask | None]] | None:
     """Index the masks of list elements by an identifying field, such as `Name`.
 
     Returns:
         `(field name, masks by field value)`, or None if the elements share no such non-secret field.
     """
     for name in _IDENTITY_FIELDS:
-        if not all(isinstance(raw, Mapping) and isinstance(raw.get(name), str) for raw, _ in elements):
+        values = (element.value for element in elements)
+        if not all(isinstance(value, Mapping) and isinstance(value.get(name), str) for value in values):
             continue
-        is_secret_field = any(mask and name in mask.fields for _, mask in elements)
+        is_secret_field = any(element.mask and name in element.mask.fields for element in elements)
         if is_secret_field:
             continue
 
         masks: dict[str, SecretMask | None] = {}
-        for raw, mask in elements:
-            masks[raw[name]] = merge_masks(masks.get(raw[name]), mask)
+        for element in elements:
+            identity = element.value[name]
+            masks[identity] = merge_masks(masks.get(identity), element.mask)
         return name, masks
     return None

@@ -14,7 +14,13 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.secrets.aliases import get_ignoring_case
-from driftwarden.secrets.mask import FULL_MASK, SecretMask, index_by_identity, merge_all_masks
+from driftwarden.secrets.mask import (
+    FULL_MASK,
+    RecordedElement,
+    SecretMask,
+    index_by_identity,
+    merge_all_masks,
+)
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 
 
@@ -51,17 +57,19 @@ def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> Sec
     """
     name_field, _ = index_by_identity(mask.elements) or ("", {})
     changed = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
-    added: list[tuple[Any, SecretMask | None]] = []
-    for raw, element_mask in mask.elements:
-        if element_mask is None or not isinstance(raw, Mapping):
+    added: list[RecordedElement] = []
+    for element in mask.elements:
+        if element.mask is None or not isinstance(element.value, Mapping):
             continue
-        same_name = [item for item in changed if item.get(name_field) == raw.get(name_field)]
-        masks = [_widen(prop.element, element_mask, raw, item) for item in same_name or changed]
-        if element_mask not in masks or not same_name:
-            added.append((raw, merge_all_masks(masks)))
+        same_name = [item for item in changed if item.get(name_field) == element.value.get(name_field)]
+        masks = [_widen(prop.element, element.mask, element.value, item) for item in same_name or changed]
+        if element.mask not in masks or not same_name:
+            added.append(RecordedElement(element.value, merge_all_masks(masks)))
         if not same_name:
             # The secret element is gone, so any changed element may hold its value now.
-            added += ((other, element_mask) for other in mask.safe_elements if other not in live)
+            added += (
+                RecordedElement(other, element.mask) for other in mask.safe_elements if other not in live
+            )
 
-    masked = [(raw, element_mask) for raw, element_mask in added if element_mask]
+    masked = [element for element in added if element.mask]
     return replace(mask, elements=(*mask.elements, *masked))

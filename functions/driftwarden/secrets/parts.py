@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from driftwarden.secrets.embedded import parse_embedded_json
 from driftwarden.secrets.entropy import is_username_or_host
-from driftwarden.secrets.mask import index_by_identity
+from driftwarden.secrets.mask import RecordedElement, index_by_identity
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN, parse_reference
 
 _MAX_PARTS: Final = 2000
@@ -92,7 +92,7 @@ def extract_interpolated_secrets(recorded: Any, other: Any) -> Iterator[str]:
 
 def _pair_elements(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any, Any]]:
     """Pair elements by identity field if possible. Otherwise try all pairs, as lists may be reordered."""
-    indexed = index_by_identity(tuple((item, None) for item in recorded))
+    indexed = index_by_identity([RecordedElement(item) for item in recorded])
     if indexed is not None:
         field, _ = indexed
         recorded_by_name = {item[field]: item for item in recorded}

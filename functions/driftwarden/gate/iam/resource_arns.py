@@ -25,7 +25,9 @@ from driftwarden.remediation.permissions.actions import (
 
 WILDCARD: Final = "*"
 _MAX_ARN_KINDS: Final = 6
+"""An action with more formats is granted only on the resource itself."""
 _MAX_FALLBACK_FORMATS: Final = 2
+"""If nothing identifies the resource's own format, all are used, but only up to this many."""
 _IAM_SPECIAL_CHARS: Final = re.compile(r"[*?$]")
 
 _KINDS_WITH_GENERATED_IDS: Final = frozenset(
@@ -79,7 +81,8 @@ def _find_target_arns(action: str, record: ResourceState, scope: ArnScope) -> se
     """Return the resources that a policy, rule, subscription or setting is attached to."""
     service = action.partition(":")[0]
     names, resource = _TARGET_PROPERTIES.get(service, ((), ""))
-    if _load_formats().get(action) != (f"arn:{{p}}:{service}:{{r}}:{{a}}:{resource}{{}}",):
+    target_format = f"arn:{{p}}:{service}:{{r}}:{{a}}:{resource}{{}}"
+    if _load_formats().get(action) != (target_format,):
         return set()
 
     prefix = f"arn:{scope.partition}:{service}:{scope.region}:{scope.account}:{resource}"
@@ -108,6 +111,7 @@ def _list_property_values(record: ResourceState, names: Sequence[str]) -> list[s
 
 
 def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str]:
+    """Return the ARNs of the resource itself, and wildcards for the action's other kinds."""
     formats = [
         arn_format.replace("{p}", scope.partition).replace("{r}", scope.region).replace("{a}", scope.account)
         for arn_format in _load_formats().get(action, (WILDCARD,))
@@ -122,14 +126,13 @@ def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
     }
     if not resource_arns:
         resource_arns = {
-            _fill_format(arn_format, name)
+            _fill_format(arn_format, names)
             for arn_format in own_formats
-            for name in _find_placeholder_values(arn_format, record)
+            for names in _find_placeholder_values(arn_format, record)
         }
     if not resource_arns:
         # Never fall back to `*` for IAM actions, or for a physical id that contains a wildcard.
-        pattern = _IAM_SPECIAL_CHARS.search(record.physical_id)
-        if pattern or action.startswith("iam:"):
+        if _IAM_SPECIAL_CHARS.search(record.physical_id) or action.startswith("iam:"):
             return set()
         return {WILDCARD}
 
@@ -143,29 +146,25 @@ def _build_related_arns(formats: Sequence[str], own_formats: Sequence[str]) -> s
 
     They have no effect without the grant on the resource itself.
     """
-    kinds = {_get_arn_kind(arn_format) for arn_format in own_formats}
-    others = {
-        _fill_format(arn_format, ()) for arn_format in formats if _get_arn_kind(arn_format) not in kinds
-    }
-    if len(formats) <= _MAX_ARN_KINDS:
-        return others
-    return set()
+    if len(formats) > _MAX_ARN_KINDS:
+        return set()
+    own_kinds = {_get_arn_kind(arn_format) for arn_format in own_formats}
+    others = [arn_format for arn_format in formats if _get_arn_kind(arn_format) not in own_kinds]
+    return {_fill_format(arn_format, ()) for arn_format in others}
 
 
 def _select_own_formats(formats: Sequence[str], record: ResourceState) -> list[str]:
-    """Select the resource's own ARN formats, using its type name, other actions or properties."""
-    named = [arn_format for arn_format in formats if _matches_type_name(arn_format, record)]
-    longest = max((len(_get_arn_kind(arn_format)) for arn_format in named), default=0)
-    by_name = [arn_format for arn_format in named if len(_get_arn_kind(arn_format)) == longest]
-    by_actions = [
-        arn_format
-        for arn_format in formats
-        if _get_arn_kind(arn_format) in _get_primary_kinds(record.resource_type)
-    ]
+    """Select the resource's own ARN formats, using its other actions, its type name or its properties."""
+    primary_kinds = _get_primary_kinds(record.resource_type)
+    by_actions = [arn_format for arn_format in formats if _get_arn_kind(arn_format) in primary_kinds]
     if len(by_actions) == 1:
         return by_actions
+
+    by_name = [arn_format for arn_format in formats if _matches_type_name(arn_format, record)]
     if by_name:
-        return by_name
+        # `DBCluster` contains the kinds `db` and `cluster`. The longer one is more specific.
+        longest = max(len(_get_arn_kind(arn_format)) for arn_format in by_name)
+        return [arn_format for arn_format in by_name if len(_get_arn_kind(arn_format)) == longest]
 
     by_property = [arn_format for arn_format in formats if _find_names_in_properties(arn_format, record)]
     if by_property:
@@ -183,17 +182,22 @@ def _matches_type_name(arn_format: str, record: ResourceState) -> bool:
 @cache
 def _get_primary_kinds(resource_type: str) -> frozenset[str]:
     """Return the ARN kinds of the type's write actions that support exactly one kind."""
-    single = (_load_formats().get(action, ()) for action in list_write_actions([resource_type]))
-    return frozenset(_get_arn_kind(formats[0]) for formats in single if len(formats) == 1) - {"", WILDCARD}
+    kinds = set()
+    for action in list_write_actions([resource_type]):
+        formats = _load_formats().get(action, ())
+        if len(formats) == 1:
+            kinds.add(_get_arn_kind(formats[0]))
+    return frozenset(kinds - {"", WILDCARD})
 
 
 def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
     """Yield values for a format's placeholders, from a property or the physical id."""
-    variables = arn_format.count("{}")
-    if not variables or _lacks_id(_get_arn_kind(arn_format), record):
-        yield ()
+    placeholder_count = arn_format.count("{}")
+    if not placeholder_count or _lacks_id(_get_arn_kind(arn_format), record):
+        yield ()  # Each placeholder becomes `*`.
         return
     if not _matches_type_name(arn_format, record):
+        # The ARN is that of a parent, such as the role of an inline policy.
         values = _find_names_in_properties(arn_format, record)
         yield from ((name,) for name in values)
         # A hosted zone's ARN has its id, which a record set may name only in its physical id.
@@ -204,7 +208,7 @@ def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator
 
 def _split_physical_id(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
     """Yield the parts of the physical id that may fill a format's placeholders."""
-    variables = arn_format.count("{}")
+    placeholder_count = arn_format.count("{}")
     identifier = record.physical_id
     if identifier.startswith("arn:"):
         return
@@ -214,23 +218,25 @@ def _split_physical_id(arn_format: str, record: ResourceState) -> Iterator[tuple
         identifier = identifier.lstrip("/")
     identifier = identifier.removeprefix(f"{_get_arn_kind(arn_format)}/")
 
+    # A composite id has several parts. Those without a letter, such as a version number, are no names.
     parts = tuple(identifier.split("|"))
     if len(parts) > 1:
         parts = tuple(part for part in parts if any(char.isalpha() for char in part))
-    if variables == 1:
+    if placeholder_count == 1:
         path = str(record.properties.get("Path") or "/").strip("/")
         prefix = ""
         if ":iam:" in arn_format and path:
             prefix = f"{path}/"
         yield from ((prefix + part,) for part in parts)
     elif parts:
-        yield parts[-variables:]
+        yield parts[-placeholder_count:]
 
 
 def _lacks_id(kind: str, record: ResourceState) -> bool:
     """Return whether only AWS knows the id in an ARN, as for a DNS record that has its zone's name."""
     if kind == "hostedzone" and "::RecordSet" in record.resource_type:
-        return "HostedZoneId" not in record.properties and record.physical_id.find("|") < 1
+        starts_with_zone_id = record.physical_id.find("|") > 0
+        return "HostedZoneId" not in record.properties and not starts_with_zone_id
     return kind in _KINDS_WITH_GENERATED_IDS
 
 
@@ -242,6 +248,7 @@ def _find_names_in_properties(arn_format: str, record: ResourceState) -> list[st
     names = _list_property_values(record, (kind, f"{kind}s", f"{kind}name", f"{kind}id"))
     if kind == "loggroup":
         return sorted(set(names))  # A slash is part of the name.
+    # A value can be an ARN or a URL, which ends with the name.
     last = (name.rpartition("/")[2].rpartition(":")[2] for name in names)
     return sorted({str(name) for name in last if name})
 
@@ -249,8 +256,10 @@ def _find_names_in_properties(arn_format: str, record: ResourceState) -> list[st
 def _fill_format(arn_format: str, names: Sequence[str]) -> str:
     """Fill the last placeholders with `names` and the earlier ones with `*`."""
     pieces = arn_format.split("{}")
-    variables = len(pieces) - 1
-    values = [WILDCARD] * (variables - len(names)) + [_escape_name(name) for name in names[-variables:]]
+    placeholder_count = len(pieces) - 1
+    values = [WILDCARD] * (placeholder_count - len(names)) + [
+        _escape_name(name) for name in names[-placeholder_count:]
+    ]
     return "".join(piece + name for piece, name in zip(pieces, [*values, ""], strict=True))
 
 

@@ -1,4 +1,13 @@
-"""Turn differences into the redacted, rated items of a plan."""
+"""Turn differences into the redacted, rated items of a plan.
+
+The severity of an item rates the drift. These describe the write that undoes it:
+
+    risk: A rated consequence, which the plan shows as a warning.
+    safeguard: Why the item is applied only if its own path is selected, such as "it denies access".
+    concern: Why the gate leaves the item out of a request for a whole stack, such as "it loses data".
+    dependent: Another value that has to change together with the item.
+    follow-up: A step that someone must take before the reverted value has an effect.
+"""
 
 from __future__ import annotations
 
@@ -56,8 +65,9 @@ _Item = TypeVar("_Item", bound=PlanItem)
 class ItemBuilder:
     """Builds the plan items of one resource. `risks` collects the consequences of applying them.
 
-    A safeguard requires that an item is selected by its path. If the scan's selector `only` already has that
-    path, the item gets no safeguard. The `_describe` methods return fields of `PlanItem`, by name.
+    An item gets no safeguard if the scan's selector `only` already has its path. The `_describe` methods
+    return fields of `PlanItem`, by name. They omit empty ones, because the plan id covers each field that
+    is set.
     """
 
     def __init__(
@@ -144,7 +154,8 @@ class ItemBuilder:
         if finding.severity.is_leaked_key:  # It is refused, but someone may detach it by hand.
             self._record_risks(removed, ABSENT, (), removal=True)
 
-        warnings = tuple(text for text in method.warnings if all(text != s.consequence for s in safeguards))
+        shown_as_risks = {safeguard.consequence for safeguard in safeguards}
+        warnings = tuple(text for text in method.warnings if text not in shown_as_risks)
         fields = self._describe(finding, safeguards) | self._describe_dependents(dependents)
         if not method.cannot:
             fields |= self._describe_concern(removed, safeguards, dependents)
@@ -163,6 +174,7 @@ class ItemBuilder:
     def _digest_masked_values(
         self, item: _Item, difference: Difference, dependents: Sequence[Dependent]
     ) -> _Item:
+        """Add a digest of the real values if the item shows a mask, so that a later edit is noticed."""
         if MASK not in str(item.model_dump(include={"path", "from_", "dependents"})):
             return item
         changes = [difference, *(dependent.to_difference() for dependent in dependents)]
@@ -249,7 +261,8 @@ class ItemBuilder:
     def _describe_concern(
         self, difference: Difference, safeguards: Sequence[Safeguard], dependents: Sequence[Dependent]
     ) -> dict[str, Any]:
-        # The other safeguards can end during a run, and the item must then still equal the approved one.
+        # Only a safeguard that reopens access counts. The others can stop applying during a run, and the
+        # item must then still equal the approved one.
         concerns = [Concern(item.reason, reopens_access=True) for item in safeguards if item.reopens_access]
         for change in (difference, *_list_known_changes(dependents)):
             if change.path:
@@ -270,16 +283,13 @@ class ItemBuilder:
         if difference.severity and difference.severity.rule == "C-TAGABAC":
             yield Concern(difference.severity.reason)
 
-        if difference.kind is Kind.ADDITION and not extract_statements(difference.live):
-            if difference.path[0] == "Members":
-                yield UNREAD_GROUP
-            # An added child that is rated high is a grant. Any other may be a limit or a schedule.
-            elif not (
-                difference.severity and difference.severity.highest_level.is_at_least(SeverityLevel.HIGH)
-            ):
-                yield UNKNOWN_EFFECT
-        else:
+        if difference.kind is not Kind.ADDITION or extract_statements(difference.live):
             yield from iter_concerns(difference, result.record.resource_type, result.live or {})
+        elif difference.path[0] == "Members":
+            yield UNREAD_GROUP
+        elif not (difference.severity and difference.severity.highest_level.is_at_least(SeverityLevel.HIGH)):
+            # An added child that is rated high is a grant. Any other may be a limit or a schedule.
+            yield UNKNOWN_EFFECT
 
     def _describe(self, finding: Finding, safeguards: Sequence[Safeguard] = ()) -> dict[str, Any]:
         fields: dict[str, Any] = {"severity": finding.severity.level, "reason": finding.severity.reason}

@@ -2,6 +2,9 @@
 
 For example, the baseline has the tag `team=a`. AWS has `team=b` and a tag that an AWS service wrote. The
 result has `team=a` and the service's tag. Where the baseline has only a mask, the live value stays.
+
+A capture lists all that AWS returned after the deploy, so an extra live key is drift and is removed. A
+template omits the defaults, so against a template an extra key is usually left alone.
 """
 
 from __future__ import annotations
@@ -56,37 +59,39 @@ class BaselineMerger:
         self._record = record
         self._baseline = baseline
         self._ignored = ignored
-        self._observed = record.observed is not None
+        # This and `differ` describe the value that is being merged, so they change during a merge.
+        self._has_capture = record.observed is not None
         self._strict = strict
 
     def merge_property(self, key: str, live_value: Any, paths: Collection[Path]) -> Any:
         """Return the live value of a top-level property, with the values at `paths` reverted."""
-        expected = self._load_baseline_value(key)
+        # Tags have no defaults, so the template describes them as completely as a capture does.
+        prop = self.differ.root.get_child(key)
+        is_described = key in self._baseline.values or prop.is_resource_tags
+        self._has_capture = self._record.observed is not None and is_described
+
+        expected = self._get_baseline_value(key)
         parsed_live = live_value
         if isinstance(expected, Mapping | list):
             parsed_live = try_parse_json(live_value)
 
-        merged = self.merge(self.differ.root.get_child(key), expected, parsed_live, (key,))
+        merged = self.merge(prop, expected, parsed_live, (key,))
         limited = limit_to_paths(self._record.resource_type, {key: parsed_live}, {key: merged}, paths)
         value = limited.get(key, ABSENT)
         if value is parsed_live:
             return live_value
         return _serialize_like_baseline(self._record.baseline.get(key, ABSENT), value)
 
-    def _load_baseline_value(self, key: str) -> Any:
+    def _get_baseline_value(self, key: str) -> Any:
         """Return a property's baseline value, falling back to the template if it was not captured."""
-        captured = key in self._baseline.values
-        # Tags have no defaults, so the template describes them as completely as a capture does.
-        is_complete = captured or self.differ.root.get_child(key).is_resource_tags
-        self._observed = self._record.observed is not None and is_complete
-        if captured or key not in self._record.properties:
+        if key in self._baseline.values or key not in self._record.properties:
             return self._baseline.values.get(key, ABSENT)
         return mark_unknown_values(self._record.properties[key])
 
     def merge(
         self, prop: PropertyContext, expected: Any, actual: Any, path: Path, *, keep_extra: bool = True
     ) -> Any:
-        """Return the desired value. `keep_extra` keeps live-only keys if there is no observed baseline."""
+        """Return the desired value. `keep_extra` keeps live-only keys if there is no capture."""
         if prop.path in self._ignored:
             return actual
         if expected is UNKNOWN or (isinstance(expected, str) and expected == MASK):
@@ -115,6 +120,7 @@ class BaselineMerger:
         return self.differ.is_equivalent(prop, replace_masks_with_unknown(expected), actual)
 
     def _keep_live_value(self, actual: Any, path: Path) -> Any:
+        """Record that the baseline has no usable value at `path`, and return the live one."""
         if actual is ABSENT:
             self.unrecoverable.append(path)
         else:
@@ -143,26 +149,28 @@ class BaselineMerger:
                 continue
             if may_have_service_tags and is_aws_managed_tag(name, self._record):
                 self.preserved.append(name)
+                merged[name] = value
             elif self._keeps_extra_keys(prop, expected, keep_extra=keep_extra):
                 self.left_alone.append(format_path(self._baseline.redactor.redact_path((*prop.path, name))))
-            elif not self.differ.is_equivalent(prop.get_child(name), ABSENT, value):
+                merged[name] = value
+            elif self.differ.is_equivalent(prop.get_child(name), ABSENT, value):
+                merged[name] = value  # It is no drift, for example because it is the default.
+            else:
                 declared = self._merge_from_template(prop.get_child(name), value, (*path, name))
                 if declared is not ABSENT:
                     merged[name] = declared
-                continue
-            merged[name] = value
         return merged
 
     def _select_key(self, prop: PropertyContext, key: str, live: Mapping[str, Any]) -> str:
         """Return a baseline key as the reader spells it. A captured key need not have the schema's casing."""
         name = prop.get_schema_name(key)
-        if key in live or (self._observed and name not in live):
+        if key in live or (self._has_capture and name not in live):
             return key
         return name
 
     def _merge_from_template(self, prop: PropertyContext, actual: Any, path: Path) -> Any:
         """Use the template's value for a field that was not captured. Return ABSENT if there is none."""
-        if not self._observed:
+        if not self._has_capture:
             return ABSENT
         declared = self.differ.template.get_value(prop)
         if declared is ABSENT:
@@ -170,15 +178,15 @@ class BaselineMerger:
 
         outer_differ = self.differ
         self.differ = self.differ.template_differ
-        self._observed = False
+        self._has_capture = False
         merged = self.merge(prop, mark_unknown_values(declared), actual, path)
         self.differ = outer_differ
-        self._observed = True
+        self._has_capture = True
         return merged
 
     def _keeps_extra_keys(self, prop: PropertyContext, expected: Any, *, keep_extra: bool) -> bool:
-        """Return whether to keep live-only keys. Without an observed baseline, they may be AWS defaults."""
-        return keep_extra and not self._observed and not prop.literal and not is_policy(expected)
+        """Return whether to keep live-only keys. Without a capture, they may be AWS defaults."""
+        return keep_extra and not self._has_capture and not prop.literal and not is_policy(expected)
 
     def _merge_list(self, prop: PropertyContext, expected: list[Any], actual: Any, path: Path) -> list[Any]:
         live = list_or_empty(actual)
@@ -217,11 +225,11 @@ class BaselineMerger:
             return self.differ.is_equivalent(prop.element, replace_masks_with_unknown(declared), element)
 
         candidates = [element for element in live if matches(value, element)]
-        aligned = ABSENT
+        at_same_index = ABSENT
         if len(expected) == len(live):
-            aligned = live[index]
+            at_same_index = live[index]
         if not candidates:
-            return aligned
+            return at_same_index
         if not _has_hidden_part(value):
             return candidates[0]
 
@@ -230,25 +238,27 @@ class BaselineMerger:
             [item for item in expected if not _has_hidden_part(item)], candidates, matches
         )
         if len(unclaimed) == expected.count(value):
-            return unclaimed[expected[:index].count(value)]
-        if aligned in unclaimed:
-            return aligned
+            # Identical entries take the unclaimed elements in order.
+            occurrence = expected[:index].count(value)
+            return unclaimed[occurrence]
+        if at_same_index in unclaimed:
+            return at_same_index
         return ABSENT
 
     def _find_preserved_elements(
         self, prop: PropertyContext, expected: list[Any], live: list[Any]
     ) -> list[Any]:
         """Return the extra live elements added by siblings, by AWS services, or by an unknown author."""
-        rest = self.differ.remove_sibling_values(prop, expected, live)
-        kept = [item for item in live if not any(item is other for other in rest)]
+        own_elements = self.differ.remove_sibling_values(prop, expected, live)
+        kept = [item for item in live if not any(item is own for own in own_elements)]
         key_field = _find_key_field(expected, live)
         if key_field is None:
             return kept
 
         known = {item.get(key_field) for item in expected}
         may_have_service_tags = _may_have_service_tags(prop)
-        keep_extra = not (self._observed or self._strict)
-        for item in rest:
+        keep_extra = not (self._has_capture or self._strict)
+        for item in own_elements:
             key = item[key_field]
             if key in known:
                 continue

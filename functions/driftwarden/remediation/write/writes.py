@@ -31,8 +31,8 @@ from driftwarden.resources.spec.types import (
 )
 
 RequestField = tuple[str, Callable[[Any], Any]]
-_Step = Callable[[], "Iterable[_Step] | None"]
-"""Sends requests, and returns the steps that follow."""
+_Removal = Callable[[], None]
+"""Sends the requests that remove extra elements from a list."""
 
 
 def apply_update(update: UpdateContext) -> None:
@@ -83,18 +83,22 @@ def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> N
 
 
 def _run_writes(update: UpdateContext) -> None:
+    """Send the writes in order, except that adjacent lists send all their additions before any removal.
+
+    For example, a role gets its inline policy back before it loses the managed policy that replaced it.
+    """
     errors: list[UpdateFailed] = []
-    # Adjacent lists send all their additions before any removal.
-    for _, group in groupby(update.spec.writes, lambda write: _is_list(write) or write):
-        steps: list[tuple[AnyWrite, _Step]] = [(w, partial(_start_write, w, update)) for w in group]
-        while steps:
-            write, step = steps.pop(0)
-            try:
-                if not errors or _is_independent(write, update):
-                    with _record_withheld(update, *_list_paths(update, write)):
-                        steps += ((write, removal) for removal in step() or ())
-            except UpdateFailed as error:
-                errors.append(error)
+    for _, adjacent_writes in groupby(update.spec.writes, _is_list):
+        removals: list[tuple[AnyWrite, _Removal]] = []
+        for write in adjacent_writes:
+            if not errors or _is_independent(write, update):
+                with _record_failure(write, update, errors):
+                    removals += ((write, remove) for remove in _start_write(write, update))
+
+        for write, remove in removals:
+            if not errors or _is_independent(write, update):
+                with _record_failure(write, update, errors):
+                    remove()
 
     if len(errors) == 1:
         raise errors[0]
@@ -102,7 +106,18 @@ def _run_writes(update: UpdateContext) -> None:
         raise UpdateFailed("; ".join(map(str, errors)))
 
 
+@contextmanager
+def _record_failure(write: AnyWrite, update: UpdateContext, errors: list[UpdateFailed]) -> Iterator[None]:
+    """Add a withheld write to `update.withheld`, and any other failure to `errors`, instead of raising."""
+    try:
+        with _record_withheld(update, *_list_paths(update, write)):
+            yield
+    except UpdateFailed as error:
+        errors.append(error)
+
+
 def _is_independent(write: AnyWrite, update: UpdateContext) -> bool:
+    """Return whether a write is sent even after another has failed."""
     paths = filter(update.differs, _list_paths(update, write))
     return isinstance(write, ListWrite | CustomWrite) and all(path in update.independent for path in paths)
 
@@ -111,8 +126,8 @@ def _is_list(write: AnyWrite) -> bool:
     return isinstance(write, ListWrite) or (isinstance(write, CustomWrite) and write.remove is not None)
 
 
-def _start_write(write: AnyWrite, update: UpdateContext) -> Iterator[_Step]:
-    """Send a write, except for the removals of a list. Yield a step for each of those."""
+def _start_write(write: AnyWrite, update: UpdateContext) -> Iterator[_Removal]:
+    """Send a write, except for the removals of a list. Yield those, to be sent later."""
     if isinstance(write, CustomWrite):
         if any(map(update.differs, _list_paths(update, write))):
             _run_check(write, update)
