@@ -40,16 +40,19 @@ def build_app(app: cdk.App) -> DriftwardenStack:
     config = load_config(Path(app.node.try_get_context("config") or DEFAULT_CONFIG))
     if name == "local":
         config = _disable_four_eyes(config)
+
     cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
     main_stack = DriftwardenStack(app, config=config, target=TARGETS[name])
     for number, stacks in assign_scanner_stacks(config).items():
         ScannersStack(app, number=number, stacks=stacks, config=config, shared=main_stack)
     if config.fleets:
         FleetsStack(app, config=config, shared=main_stack)
+
     if any(table.reader_role_arns for table in config.tables):
         add_member_template(app, config)
-    forwards = any(fleet.forward_events for fleet in config.fleets)
-    forwarding = ForwardingStack(app, config.defaults) if forwards else None
+    forwarding = None
+    if any(fleet.forward_events for fleet in config.fleets):
+        forwarding = ForwardingStack(app, config.defaults)
     if config.organization_id:
         OrganizationStack(app, config, forwarding)
     return main_stack

@@ -69,18 +69,26 @@ class DriftScanner(Construct):
         """The SNS topic for drift alerts."""
         self.alarms = common.alarms
         """The SNS topic for the alarms about Driftwarden itself."""
-        self.viewers, self.responders = common.users.viewers, common.users.responders
+        self.viewers = common.users.viewers
+        self.responders = common.users.responders
         """Managed policies for those who read findings, and for those who respond to alerts."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
-        scanners = ScannerGroup(self, self.shared, self.stacks) if stacks else None
-        created = [scanners.add(watched, self.stacks) for watched in self.stacks] if scanners else []
-        watching = [scanner for scanner in created if scanner.watched.watch_events]
-        self.changes = self._create_change_pipeline(watching) if watching else None
+
+        scanners = []
+        if self.stacks:
+            group = ScannerGroup(self, self.shared, self.stacks)
+            scanners = [group.add(watched, self.stacks) for watched in self.stacks]
+
+        self.changes: ChangeEventPipeline | None = None
+        event_scanners = [scanner for scanner in scanners if scanner.watched.watch_events]
+        if event_scanners:
+            self.changes = self._create_change_pipeline(event_scanners)
 
     def watch_fleets(self, fleets: Sequence[ScheduledFleet]) -> None:
         """Route change events to these fleets. `FleetScanner` calls this."""
-        self.changes = self.changes or self._create_change_pipeline([])
+        if self.changes is None:
+            self.changes = self._create_change_pipeline([])
         self.changes.add_fleets(fleets)
 
     def _create_change_pipeline(self, scanners: Sequence[ScannerFunction]) -> ChangeEventPipeline:
@@ -124,7 +132,8 @@ class ApprovalGate(Construct):
         gate = ApprovalWorkflow(self, "Gate", config=config, shared=scanner.shared)
         self.approvals = gate.topic
         """The SNS topic for approval requests."""
-        self.requesters, self.approvers = gate.requesters, gate.approvers
+        self.requesters = gate.requesters
+        self.approvers = gate.approvers
         """Managed policies to attach to requesters and approvers."""
         if scanner.changes and gate.revert_role_arn:
             scanner.changes.ignore_revert_roles([gate.revert_role_arn])

@@ -65,58 +65,107 @@ def deploy(
     cdk_arguments: Sequence[str],
 ) -> None:
     """Run `cdk deploy`, then delete the stacks that the configuration no longer needs."""
-    values = {key: value for key, _, value in (entry.partition("=") for entry in context)}
+    values = _parse_context(context)
     config = load_config(_INFRA_DIR / values.get("config", "watched-stacks.toml"))
     is_local = values.get("target") == "local"
-    if not is_local:
-        reject_placeholders(config)
-    elif not os.environ.get("AWS_ENDPOINT_URL"):
-        raise ConfigurationError("target=local works only on the emulator. Start it with `make emulator`.")
+    _check_target(config, is_local=is_local)
+
     clients = Clients(profile=profile, region=region)
     name = config.defaults.deployment
     with suppress(DeploymentNotFound):
         describe_deployment(clients, name).refuse_template()
-    retained = load_retained_data(clients, copy_from) if copy_from else None
-    profile_option = ["--profile", profile] if profile else []
+    retained = None
+    if copy_from:
+        retained = load_retained_data(clients, copy_from)
+
+    profile_option = []
+    if profile:
+        profile_option = ["--profile", profile]
+    common = [f"--context={key}={value}" for key, value in values.items()] + profile_option
     assembly = _INFRA_DIR / output
-    common = [*(f"--context={key}={value}" for key, value in values.items()), *profile_option]
+
     if require_approval:
-        options = [f"--output={assembly}", f"--require-approval={require_approval}", *(["--yes"] * yes)]
+        options = [f"--output={assembly}", f"--require-approval={require_approval}"]
+        if yes:
+            options.append("--yes")
     else:
-        click.echo("Building the templates and comparing their permissions with the deployed ones ...")
-        # With --ci, the differences go to stdout, and errors still go to stderr.
-        diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
-        changes = _run_cdk([*diff, f"--output={assembly}", *common], clients.region, capture=True)
+        changes = _diff_permissions(assembly, common, clients.region)
         review_permissions(changes, assembly / "permission-changes.txt", clients, ask=not (yes or is_local))
         # Deploy the assembly that was reviewed instead of synthesizing another.
         options = [f"--app={assembly}", "--require-approval=never"]
-    if any(fleet.revert_units for fleet in config.fleets):
-        value = "yes" if needs_revert_role(clients, config) else "no"
-        options.append(f"--parameters={name}:HubReverts={value}")
-    if (os.environ.get("CI") or not sys.stderr.isatty()) and "--progress" not in " ".join(cdk_arguments):
-        # Without a progress bar, the CDK prints every stack event.
-        options.append("--progress=errors-only")
-    is_preview = any(argument.endswith(_PREVIEW_ARGUMENTS) for argument in cdk_arguments)
-    if not is_preview:
-        prepare_update(clients, config)
+    options += _build_deploy_options(clients, config, cdk_arguments)
     options += [*common, *cdk_arguments]
-    if retained and not is_preview:
+
+    is_preview = any(argument.endswith(_PREVIEW_ARGUMENTS) for argument in cdk_arguments)
+    if is_preview:
+        _run_cdk(["deploy", "--all", *options], clients.region)
+        return
+
+    prepare_update(clients, config)
+    if retained:
         # The schedules are in the other stacks, and start a scan as soon as they exist.
         _run_cdk(["deploy", name, *options], clients.region)
         click.echo("Copying the data of the previous deployment ...")
         click.echo(copy_retained_data(retained, describe_deployment(clients, name)))
     _run_cdk(["deploy", "--all", *options], clients.region)
-    if is_preview:
-        return
+
     deployment = describe_deployment(clients, name)
     delete_unused_stacks(deployment, config)
+    _print_next_steps(deployment, config, assembly, profile_option)
+
+
+def _parse_context(entries: Sequence[str]) -> dict[str, str]:
+    values = {}
+    for entry in entries:
+        key, _, value = entry.partition("=")
+        values[key] = value
+    return values
+
+
+def _check_target(config: DeploymentConfig, *, is_local: bool) -> None:
+    """Raise ConfigurationError if example values or the emulator's build would be deployed to AWS."""
+    if not is_local:
+        reject_placeholders(config)
+    elif not os.environ.get("AWS_ENDPOINT_URL"):
+        raise ConfigurationError("target=local works only on the emulator. Start it with `make emulator`.")
+
+
+def _diff_permissions(assembly: Path, options: Sequence[str], region: str) -> str:
+    """Synthesize into `assembly`, and return the output of `cdk diff --security-only`."""
+    click.echo("Building the templates and comparing their permissions with the deployed ones ...")
+    # With --ci, the differences go to stdout, and errors still go to stderr.
+    diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
+    return _run_cdk([*diff, f"--output={assembly}", *options], region, capture=True)
+
+
+def _build_deploy_options(
+    clients: Clients, config: DeploymentConfig, cdk_arguments: Sequence[str]
+) -> list[str]:
+    """Return the options of `cdk deploy` that depend on the account and the terminal."""
+    options = []
+    if any(fleet.revert_units for fleet in config.fleets):
+        hub_reverts = "no"
+        if needs_revert_role(clients, config):
+            hub_reverts = "yes"
+        options.append(f"--parameters={config.defaults.deployment}:HubReverts={hub_reverts}")
+
+    has_progress_bar = not os.environ.get("CI") and sys.stderr.isatty()
+    if not has_progress_bar and "--progress" not in " ".join(cdk_arguments):
+        # Otherwise the CDK prints every stack event.
+        options.append("--progress=errors-only")
+    return options
+
+
+def _print_next_steps(
+    deployment: Deployment, config: DeploymentConfig, assembly: Path, profile_option: Sequence[str]
+) -> None:
     if config.organization_id:
         click.echo(
             f"\nAn administrator must deploy the template in {assembly}/assembly-organization in the "
             "management account, and again whenever it changes. "
             "See docs/guides/several-accounts.md#set-up-the-organization."
         )
-    prefix = f"AWS_REGION={clients.region} .venv/bin/"
+    prefix = f"AWS_REGION={deployment.clients.region} .venv/bin/"
     click.echo(f"\nDeployed. To run the scanners now and see the result:\n\n  {prefix}", nl=False)
     click.echo(deployment.format_command("scan", *profile_option))
 
@@ -130,10 +179,11 @@ def needs_revert_role(clients: Clients, config: DeploymentConfig) -> bool:
         pages = clients.get_paginator("cloudformation", "describe_stacks").paginate()
         names = list(pages.search("Stacks[].StackName"))
     targets = list_stack_set_targets(config)
-    return all(
-        is_whole_organization(parents) or any(n.startswith(f"StackSet-{MEMBER_STACK}-{role}-") for n in names)
-        for role, parents in (("reader", targets.readers), ("reverter", targets.reverters))
-    )
+    for role, parents in (("reader", targets.readers), ("reverter", targets.reverters)):
+        has_stack = any(name.startswith(f"StackSet-{MEMBER_STACK}-{role}-") for name in names)
+        if not has_stack and not is_whole_organization(parents):
+            return False
+    return True
 
 
 def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool) -> None:
@@ -146,11 +196,14 @@ def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool)
     if _NO_DIFFERENCES.search(changes):
         click.echo("This deploy adds no permissions.")
         return
+
     click.echo(f"This deploy adds permissions in {clients.region} of account {clients.account_id}:")
     for section in changes.split("\nStack ")[1:]:
-        added, removed = (section.count(f"\n│ {sign} │") for sign in "+-")
+        added = section.count("\n│ + │")
+        removed = section.count("\n│ - │")
         click.echo(f"  {section.split()[0]}: {added} IAM statements added, {removed} removed")
     click.echo(f"All changes are in {path}")
+
     while ask:
         answer = click.prompt("Deploy them", type=click.Choice(["yes", "no", "show"], case_sensitive=False))
         if answer == "no":
@@ -162,12 +215,15 @@ def review_permissions(changes: str, path: Path, clients: Clients, *, ask: bool)
 
 def _run_cdk(arguments: Sequence[str], region: str, *, capture: bool = False) -> str:
     """Run the CDK CLI and exit if it fails. With `capture`, return its standard output."""
+    stdout = None
+    if capture:
+        stdout = subprocess.PIPE
     result = subprocess.run(  # noqa: S603
         [_INFRA_DIR.parent / ".tools" / "cdk", *arguments],
         cwd=_INFRA_DIR,
         # The CDK must deploy to the region in which unused stacks are deleted afterwards.
         env={**os.environ, "AWS_REGION": region, "AWS_DEFAULT_REGION": region},
-        stdout=subprocess.PIPE if capture else None,
+        stdout=stdout,
         encoding="utf-8",
         check=False,
     )
@@ -212,19 +268,25 @@ def destroy(config: Path, name: str | None, profile: str | None, region: str | N
         raise ConfigurationError(
             f"{deployment.main.name} was not created by `make deploy`. Nothing was deleted."
         )
+
     resources = deployment.list_resources()
-    buckets, keys = resources["AWS::S3::Bucket"], resources["AWS::KMS::Key"]
+    buckets = resources["AWS::S3::Bucket"]
+    keys = resources["AWS::KMS::Key"]
     names = [stack.name for stack in deployment.stacks]
     if not yes:
         location = f"{clients.region} of account {clients.account_id}"
         click.confirm(f"Delete {', '.join(names)} in {location}? Reports are retained.", abort=True)
+
+    # The main stack is the last one. The others import its exports.
     delete_stacks(clients, names[:-1])
     delete_stacks(clients, names[-1:])
     click.echo(
         "Destroyed. Reports, acceptances, access logs and their key are retained until you delete them:"
     )
-    for resource in (*(f"s3://{bucket}" for bucket in buckets), *(f"KMS key {key}" for key in keys)):
-        click.echo(f"  {resource}")
+    for bucket in buckets:
+        click.echo(f"  s3://{bucket}")
+    for key in keys:
+        click.echo(f"  KMS key {key}")
 
 
 def delete_stacks(clients: Clients, names: Sequence[str]) -> None:

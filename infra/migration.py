@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import partial
 from pathlib import Path
 
@@ -33,6 +34,11 @@ from driftwarden.scan.snapshots.document import parse_snapshot
 from driftwarden.scan.snapshots.secret_hashes import build_encryption_context, decrypt_key
 
 
+class _CopyResult(Enum):
+    COPIED = auto()
+    ALREADY_EXISTS = auto()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RetainedData:
     """The buckets of a deleted deployment. `stack` is its main stack."""
@@ -52,7 +58,9 @@ def load_retained_data(clients: Clients, path: Path) -> RetainedData:
     try:
         (stack,) = json.loads(read_text(path))["Stacks"]
         outputs = {output["OutputKey"]: output["OutputValue"] for output in stack["Outputs"]}
-        reports, control, name = outputs[REPORTS_OUTPUT], outputs[CONTROL_OUTPUT], stack["StackName"]
+        reports = outputs[REPORTS_OUTPUT]
+        control = outputs[CONTROL_OUTPUT]
+        name = stack["StackName"]
         region, account = stack["StackId"].split(":")[3:5]
     except (ValueError, LookupError, TypeError) as error:
         raise ConfigurationError(
@@ -106,8 +114,12 @@ def copy_retained_data(old: RetainedData, new: Deployment) -> str:
         + _copy_objects(old.reports, new.reports, list_keys(old.reports, SNAPSHOTS), reencrypt)
         + _copy_objects(old.reports, new.reports, histories)
     )
-    kept = f" Another {results[False]} already existed and were not replaced." if results[False] else ""
-    return f"Copied {results[True]} objects from s3://{old.control.name} and s3://{old.reports.name}.{kept}"
+
+    copied = results[_CopyResult.COPIED]
+    summary = f"Copied {copied} objects from s3://{old.control.name} and s3://{old.reports.name}."
+    if existing := results[_CopyResult.ALREADY_EXISTS]:
+        summary += f" Another {existing} already existed and were not replaced."
+    return summary
 
 
 def _copy_objects(
@@ -115,14 +127,16 @@ def _copy_objects(
     target: ReportBucket,
     keys: Iterable[str],
     convert: Callable[[str, bytes], bytes] = lambda _, body: body,
-) -> Counter[bool]:
-    """Count the objects that were copied under True, and those that already existed under False."""
+) -> Counter[_CopyResult]:
+    """Copy the objects that `target` lacks. `convert` takes a key and a body, and returns the new body."""
 
-    def copy(key: str) -> bool:
+    def copy(key: str) -> _CopyResult:
         # `ReportBucket.get` would take a denied object for a missing one.
         with translate_aws_errors(f"copy s3://{source.name}/{key}"):
             body = convert(key, source.client.get_object(**source.bucket_params, Key=key)["Body"].read())
-        return put_if_unchanged(target, key, body, None) is not None
+        if put_if_unchanged(target, key, body, None) is None:
+            return _CopyResult.ALREADY_EXISTS
+        return _CopyResult.COPIED
 
     with ThreadPoolExecutor(MAX_CONNECTIONS) as pool:
         return Counter(pool.map(copy, keys))
@@ -133,7 +147,8 @@ def _reencrypt_snapshot(clients: Clients, kms_key: str, key: str, body: bytes) -
 
     A corrupt snapshot is returned unchanged, so that the scanner reports it.
     """
-    snapshot, stack = parse_snapshot(body), parse_stack_key(key.removesuffix(".backup"), SNAPSHOTS)
+    snapshot = parse_snapshot(body)
+    stack = parse_stack_key(key.removesuffix(".backup"), SNAPSHOTS)
     if not (snapshot and stack and snapshot.encrypted_key):
         return body
     response = clients.retrying_client("kms").encrypt(

@@ -28,7 +28,7 @@ from infra.assets.bundling import (
     FUNCTIONS_DIR,
     LAMBDA_TARGET,
     BuildTarget,
-    _find_interpreter,
+    find_interpreter,
     install_wheels,
 )
 from infra.template.build import DEPENDENCIES_ARCHIVE, FUNCTIONS_ARCHIVE, write_archives
@@ -114,10 +114,11 @@ def install_python(target: BuildTarget) -> str:
     prefix = CACHE_DIR / f"conda-python-{target.version}"
     # The bundler also looks on PATH, to compile the archives.
     os.environ["PATH"] = os.pathsep.join([str(prefix / "bin"), os.environ["PATH"]])
-    if not prefix.exists() and (micromamba := shutil.which("micromamba")):
+    micromamba = shutil.which("micromamba")
+    if micromamba and not prefix.exists():
         options = ["--quiet", "--yes", f"--prefix={prefix}", "--channel=conda-forge"]
         subprocess.run([micromamba, "create", *options, f"python={target.version}"], check=False)  # noqa: S603
-    return _find_interpreter(target)
+    return find_interpreter(target)
 
 
 def unpack_function(folder: Path, target: BuildTarget) -> str:
@@ -132,15 +133,20 @@ def unpack_function(folder: Path, target: BuildTarget) -> str:
 
 def prepare_account(emulator: Emulator) -> dict[str, str]:
     """Create a stack with an edit and what the handlers write to. Returns the variables of all handlers."""
-    cloudformation, sqs, sns = (emulator.client(name) for name in ("cloudformation", "sqs", "sns"))
+    cloudformation = emulator.client("cloudformation")
+    sqs = emulator.client("sqs")
+    sns = emulator.client("sns")
+
     cloudformation.create_stack(StackName=_STACK, TemplateBody=(ROOT / "docs" / "tutorial.yaml").read_text())
     cloudformation.get_waiter("stack_create_complete").wait(StackName=_STACK, WaiterConfig={"Delay": 1})
     queue = sqs.get_queue_url(QueueName="orders")["QueueUrl"]
     sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "120"})
+
     emulator.client("s3").create_bucket(Bucket=_BUCKET)
     topic = sns.create_topic(Name="alerts")["TopicArn"]
     emulator.create_inbox("inbox")
     sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=f"arn:aws:sqs:{REGION}:{ACCOUNT}:inbox")
+
     reader = emulator.client("iam").create_role(RoleName="reader", AssumeRolePolicyDocument="{}")["Role"]
     listed = {"scanTarget": _STACK, "targetRegion": REGION, "source": "cloudformation"}
     return {
@@ -160,11 +166,14 @@ def prepare_account(emulator: Emulator) -> dict[str, str]:
 def list_invocations() -> Iterator[Invocation]:
     """Yield one invocation for each handler."""
     yield Invocation("scan_stack", {"stack": _STACK, "region": REGION}, '"alerted": true')
+
     fleet = {"name": "all", "source": "cloudformation", "regions": [REGION]}
     run = {"run": "run-1", "started": datetime.now(UTC).isoformat(), "fleet": fleet}
     yield Invocation("coordinate_fleet", {"step": "discover", **run}, '"found": 1')
+
     message = {"messageId": "1", "body": (ROOT / "events" / "change.json").read_text()}
     yield Invocation("process_change_events", {"Records": [message]}, '"messages": 1')
+
     # The gate's functions ask Step Functions about their execution, and refuse because there is none.
     for package, step, machine in (
         ("plan_revert", "plan", "revert"),
@@ -174,6 +183,7 @@ def list_invocations() -> Iterator[Invocation]:
     ):
         event = {"step": step, "execution": f"{_STATES}:execution:{machine}:missing"}
         yield Invocation(package, event, '"errorType": "UnverifiedInvocationError"')
+
     deletion = {
         **dict.fromkeys(("StackId", "RequestId", "LogicalResourceId"), "id"),
         "RequestType": "Delete",
@@ -196,10 +206,13 @@ def invoke(python: str, invocation: Invocation, variables: dict[str, str]) -> bo
                 api.handle_request()
             process.kill()
         log.seek(0)
-        is_expected = invocation.expected in (api.result or "")
-        failure = f"expected {invocation.expected}, but got {api.result}\n{log.read()}"
-    click.echo(f"{invocation.package}: {'ok' if is_expected else failure}")
-    return is_expected
+        output = log.read()
+
+    if invocation.expected in (api.result or ""):
+        click.echo(f"{invocation.package}: ok")
+        return True
+    click.echo(f"{invocation.package}: expected {invocation.expected}, but got {api.result}\n{output}")
+    return False
 
 
 def main() -> int:
@@ -213,11 +226,13 @@ def main() -> int:
             f"Skipped: Python {target.version} is not on PATH, and micromamba and uv did not install it."
         )
         return 0
+
     invocations = list(list_invocations())
     packages = {path.parent.name for path in FUNCTIONS_DIR.glob("*/handler.py")}
     if missing := packages - {invocation.package for invocation in invocations}:
         click.echo(f"Add an invocation of {', '.join(sorted(missing))} to {__file__}.")
         return 1
+
     with Emulator(enforce_iam=False) as emulator:
         variables = emulator.environment | prepare_account(emulator)
         variables |= {
@@ -227,7 +242,9 @@ def main() -> int:
             "AWS_LAMBDA_LOG_FORMAT": "JSON",
         }
         results = [invoke(python, invocation, variables) for invocation in invocations]
-    return 0 if all(results) else 1
+    if all(results):
+        return 0
+    return 1
 
 
 if __name__ == "__main__":

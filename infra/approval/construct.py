@@ -56,6 +56,7 @@ class ApprovalWorkflow(Construct):
         approvals = NotificationTopic(self, "Approvals", key=shared.key, subscribers=subscribers)
         self.topic = approvals.topic
         self._arns = self._build_arns()
+
         self.recorder = self._create_function(
             "Recorder",
             "record_decision",
@@ -83,23 +84,30 @@ class ApprovalWorkflow(Construct):
             approval_iam.build_executor_statements(self._arns),
             self._build_approver_environment(),
         )
+
         self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
         """ARN of the revert role of the listed stacks in this account, if there are any."""
         configure_chat(self.requester, config)
         # The approvals topic also gets the outcomes.
-        if others := [item for item in defaults.outcome_subscriptions if item not in subscribers]:
-            self._add_outcomes_topic(others)
+        other_subscribers = [item for item in defaults.outcome_subscriptions if item not in subscribers]
+        if other_subscribers:
+            self._add_outcomes_topic(other_subscribers)
+
         self.revert, self.run, self.remind, self.decide = self._create_state_machines()
         self._add_stopped_execution_rule()
-        self.requesters, self.approvers = (
-            iam.ManagedPolicy(self, name, description=f"Driftwarden: {verb} reverts")
-            for name, verb in (("RevertRequester", "request"), ("RevertApprover", "approve or reject"))
+
+        self.requesters = iam.ManagedPolicy(
+            self, "RevertRequester", description="Driftwarden: request reverts"
+        )
+        self.approvers = iam.ManagedPolicy(
+            self, "RevertApprover", description="Driftwarden: approve or reject reverts"
         )
         shared.users.allow_finding_deployment((self.requesters, self.approvers))
         self._grant_use(shared.users.viewers)
         self._grant_use(shared.users.responders, approval_iam.build_request_statement(self._arns))
         self._grant_use(self.requesters, approval_iam.build_request_statement(self._arns))
         self._grant_use(self.approvers, approval_iam.build_approve_statement(self._arns))
+
         self._protect_audit_records()
         GateAlarms(
             self,
@@ -133,7 +141,8 @@ class ApprovalWorkflow(Construct):
             "DecideStateMachineArn": self.decide.state_machine_arn,
         }.items():
             cdk.CfnOutput(self, key, key=key, value=value)
-        requesters, approvers = self.requesters.managed_policy_arn, self.approvers.managed_policy_arn
+        requesters = self.requesters.managed_policy_arn
+        approvers = self.approvers.managed_policy_arn
         for key, value, description in (
             (APPROVALS_OUTPUT, self.topic.topic_arn, "SNS topic for approval requests and outcomes."),
             ("RequesterPolicyArn", requesters, "IAM policy for people who only request reverts."),
@@ -216,24 +225,27 @@ class ApprovalWorkflow(Construct):
             remind=self._arns.remind,
         )
         seconds = self._shared.defaults.approval_seconds
-        planner, requester, recorder, executor = self.planner, self.requester, self.recorder, self.executor
-        return (
-            self._create_state_machine(
-                "revert", build_revert_definition(functions), (planner, requester, recorder), [self._arns.run]
-            ),
-            self._create_state_machine(
-                "run",
-                build_run_definition(
-                    functions, approval_seconds=seconds, four_eyes=self._shared.defaults.four_eyes
-                ),
-                (planner, requester, recorder, executor),
-                [self._arns.remind],
-            ),
-            self._create_state_machine(
-                "remind", build_remind_definition(functions, approval_seconds=seconds), (requester,), []
-            ),
-            self._create_state_machine("decide", build_decide_definition(functions), (recorder,), []),
+        four_eyes = self._shared.defaults.four_eyes
+
+        revert = self._create_state_machine(
+            "revert",
+            build_revert_definition(functions),
+            invokes=[self.planner, self.requester, self.recorder],
+            starts=[self._arns.run],
         )
+        run = self._create_state_machine(
+            "run",
+            build_run_definition(functions, approval_seconds=seconds, four_eyes=four_eyes),
+            invokes=[self.planner, self.requester, self.recorder, self.executor],
+            starts=[self._arns.remind],
+        )
+        remind = self._create_state_machine(
+            "remind", build_remind_definition(functions, approval_seconds=seconds), invokes=[self.requester]
+        )
+        decide = self._create_state_machine(
+            "decide", build_decide_definition(functions), invokes=[self.recorder]
+        )
+        return revert, run, remind, decide
 
     def _add_stopped_execution_rule(self) -> None:
         """Notify through EventBridge, because a stopped execution cannot report its own outcome."""
@@ -255,8 +267,9 @@ class ApprovalWorkflow(Construct):
         )
 
     def _create_state_machine(
-        self, name: str, definition: object, functions: Sequence[HandlerFunction], machine_arns: list[str]
+        self, name: str, definition: object, *, invokes: Sequence[HandlerFunction], starts: Sequence[str] = ()
     ) -> sfn.StateMachine:
+        """Create a state machine whose role may invoke these functions and start these state machines."""
         title = name.capitalize()
         role = iam.Role(
             self,
@@ -267,11 +280,11 @@ class ApprovalWorkflow(Construct):
         role.add_to_policy(
             iam.PolicyStatement(
                 actions=["lambda:InvokeFunction"],
-                resources=[function.function.function_arn for function in functions],
+                resources=[handler.function.function_arn for handler in invokes],
             )
         )
-        if machine_arns:
-            role.add_to_policy(iam.PolicyStatement(actions=["states:StartExecution"], resources=machine_arns))
+        if starts:
+            role.add_to_policy(iam.PolicyStatement(actions=["states:StartExecution"], resources=list(starts)))
         log = create_log_group(self, self._shared, f"{title}Log", prefix="/aws/vendedlogs/states/")
         return create_state_machine(
             self, title, name=self._get_machine_name(name), definition=definition, role=role, log=log
@@ -327,6 +340,7 @@ class ApprovalWorkflow(Construct):
             (self.executor, ("plans", "snapshots", "decisions", "results", "findings")),
         ):
             suppress_wildcard_arns(function.role, document_reason, *arns.get_document_arns(*kinds))
+
         execution_reason = "Executions are named after plans, or by the caller."
         for function in (self.planner, self.requester, self.recorder, self.executor):
             suppress_wildcard_arns(

@@ -18,6 +18,7 @@ from ..shared.asl import (
     EXECUTION_EXISTS_ERRORS,
     LAMBDA_INVOKE,
     LAMBDA_SERVICE_ERRORS,
+    RUNTIME_ERRORS,
     START_EXECUTION,
     LambdaTarget,
     State,
@@ -54,6 +55,10 @@ class WorkflowTargets:
         """Return the invocation target for a function ARN."""
         return LambdaTarget(partition=self.partition, function=function)
 
+    def build_step(self, function: str, step: str, result_keys: tuple[str, ...]) -> State:
+        """Build the task that runs a function's step for this execution, and keeps these result keys."""
+        return build_invoke_task(self.get_target(function), {"step": step, **EXECUTION_PAYLOAD}, result_keys)
+
 
 def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that plans a revert and starts its run, or cancels a request."""
@@ -70,10 +75,7 @@ def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
                 "Next": "Cancelled",
             },
             **_build_notification_states(functions, {"NotifyFailed": "Failed"}),
-            **{
-                name: {"Type": "Succeed"}
-                for name in ("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled")
-            },
+            **_build_succeed_states("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled"),
             "NothingRevertible": {"Type": "Fail", "Error": "NothingRevertible", "CausePath": "$.plan.why"},
             "NothingRecorded": {"Type": "Fail", "Error": "NothingRecorded", "CausePath": "$.plan.why"},
             **_build_failure_states(),
@@ -88,13 +90,18 @@ def build_run_definition(
 
     With `four_eyes`, execution waits until CloudTrail shows that requester and approver differ.
     """
+    if four_eyes:
+        approval_states = _build_approval_states(functions, approval_seconds, approved="Identify")
+        approval_states |= _build_identity_states(functions)
+    else:
+        approval_states = _build_approval_states(functions, approval_seconds, approved="Execute")
+
     return {
         "Comment": "Started by the revert state machine, once per plan. Direct starts are rejected.",
         "StartAt": "ScheduleReminder",
         "States": {
             "ScheduleReminder": _build_reminder_task(functions),
-            **_build_approval_states(functions, approval_seconds, "Identify" if four_eyes else "Execute"),
-            **(_build_identity_states(functions) if four_eyes else {}),
+            **approval_states,
             **_build_execution_states(functions),
             **_build_notification_states(
                 functions,
@@ -116,10 +123,7 @@ def build_run_definition(
                 },
                 "PartiallyReverted",
             ),
-            **{
-                name: {"Type": "Succeed"}
-                for name in ("Reverted", "AppliedNotConfirmed", "Rejected", "Cancelled", "Expired")
-            },
+            **_build_succeed_states("Reverted", "AppliedNotConfirmed", "Rejected", "Cancelled", "Expired"),
             **{
                 name: {"Type": "Fail", "Error": name, "CausePath": "$.notification.cause"}
                 for name in ("PartiallyReverted", "NotReverted")
@@ -151,7 +155,7 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
                     {"step": "remind", "execution.$": "$.execution"},
                     ("reminded",),
                 ),
-                "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 5)],
+                "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=5)],
                 "End": True,
             },
         },
@@ -159,7 +163,8 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
 
 
 def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
-    stack, counts = ("account", "stack", "region", "source"), ("resources", "removals", "refused")
+    stack = ("account", "stack", "region", "source")
+    counts = ("resources", "removals", "refused")
     result_keys = (
         "outcome",
         *stack,
@@ -180,11 +185,9 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
     }
     return {
         "Plan": {
-            **build_invoke_task(
-                functions.get_target(functions.plan), {"step": "plan", **EXECUTION_PAYLOAD}, result_keys
-            ),
+            **functions.build_step(functions.plan, "plan", result_keys),
             "ResultPath": "$.plan",
-            "Retry": [build_retrier(TRANSIENT_ERRORS, 2, 5)],
+            "Retry": [build_retrier(TRANSIENT_ERRORS, seconds=2, attempts=5)],
             # Approvers do not know of the request yet, so only the requester gets the error.
             "Catch": [build_catcher(["States.ALL"], "Refused")],
             "Next": "CheckPlan",
@@ -224,12 +227,10 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
 
 def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
     return {
-        **build_invoke_task(
-            functions.get_target(functions.decide),
-            {"step": step, **EXECUTION_PAYLOAD},
-            ("planId", "decision", "resources", "removals", "missing", "revert"),
+        **functions.build_step(
+            functions.decide, step, ("planId", "decision", "resources", "removals", "missing", "revert")
         ),
-        "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 2, 5)],
+        "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=2, attempts=5)],
     }
 
 
@@ -254,15 +255,13 @@ def _build_identity_states(functions: WorkflowTargets) -> dict[str, State]:
     """Wait up to 30 minutes for CloudTrail, which normally delivers events within minutes."""
     return {
         "Identify": {
-            **build_invoke_task(
-                functions.get_target(functions.decide),
-                {"step": "identify", **EXECUTION_PAYLOAD},
-                ("requester", "approver"),
-            ),
+            **functions.build_step(functions.decide, "identify", ("requester", "approver")),
             "ResultPath": "$.identity",
             "Retry": [
-                build_retrier(list_error_names(errors.IdentityUnknown), 60, 30, backoff=1),
-                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS[:3]], 5, 5),
+                build_retrier(list_error_names(errors.IdentityUnknown), seconds=60, attempts=30, backoff=1),
+                build_retrier(
+                    [SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=5
+                ),
             ],
             "Catch": [build_catcher(["States.ALL"], "NotifyFailed")],
             "Next": "Execute",
@@ -282,7 +281,7 @@ def _build_approval_states(functions: WorkflowTargets, seconds: int, approved: s
                 "Payload": {"step": "requestApproval", "taskToken.$": "$$.Task.Token", **EXECUTION_PAYLOAD},
             },
             "ResultPath": "$.decision",
-            "Retry": [build_retrier(TRANSIENT_ERRORS, 5, 4)],
+            "Retry": [build_retrier(TRANSIENT_ERRORS, seconds=5, attempts=4)],
             "Catch": [
                 build_catcher(["States.Timeout"], "NotifyExpired"),
                 build_catcher(["States.ALL"], "NotifyFailed"),
@@ -299,50 +298,44 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
     failed = build_catcher(["States.ALL"], "NotifyFailed")
     retriers = [
         # Listed first because the last retrier matches any error.
-        build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
+        build_retrier(NON_RETRYABLE_ERRORS, seconds=1, attempts=0),
         # Each attempt completes some resources.
-        build_retrier(list_error_names(errors.DeadlineExceededError), 1, 100, backoff=1),
-        build_retrier(TRANSIENT_ERRORS, 2, 5),
-        build_retrier(CRASH_ERRORS, 10, 3),
+        build_retrier(list_error_names(errors.DeadlineExceededError), seconds=1, attempts=100, backoff=1),
+        build_retrier(TRANSIENT_ERRORS, seconds=2, attempts=5),
+        build_retrier(CRASH_ERRORS, seconds=10, attempts=3),
     ]
     execute = {
-        **build_invoke_task(
-            functions.get_target(functions.execute), {"step": "execute", **EXECUTION_PAYLOAD}, ("results",)
-        ),
+        **functions.build_step(functions.execute, "execute", ("results",)),
         "ResultPath": "$.executed",
         "Next": "Verify",
     }
     return {
         "Execute": {
             **execute,
-            "Retry": [build_retrier(list_error_names(errors.LockHeld), 1, 0), *retriers],
+            "Retry": [build_retrier(list_error_names(errors.LockHeld), seconds=1, attempts=0), *retriers],
             "Catch": [build_catcher(list_error_names(errors.LockHeld), "NotifyWaiting", "$.locked"), failed],
         },
         "NotifyWaiting": {
-            **build_invoke_task(
-                functions.get_target(functions.notify),
-                {"step": "notifyWaiting", **EXECUTION_PAYLOAD},
-                ("notified",),
-            ),
+            **functions.build_step(functions.notify, "notifyWaiting", ("notified",)),
             "ResultPath": "$.waiting",
-            "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 3)],
+            "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=3)],
             "Catch": [build_catcher(["States.ALL"], "ExecuteAfterUnlock", "$.notificationError")],
             "Next": "ExecuteAfterUnlock",
         },
         "ExecuteAfterUnlock": {
             **execute,
             # The lock of a crashed attempt expires after 30 minutes.
-            "Retry": [build_retrier(list_error_names(errors.LockHeld), 60, 6), *retriers],
+            "Retry": [build_retrier(list_error_names(errors.LockHeld), seconds=60, attempts=6), *retriers],
             "Catch": [failed],
         },
         "Verify": {
-            **build_invoke_task(
-                functions.get_target(functions.plan), {"step": "verify", **EXECUTION_PAYLOAD}, ("inSync",)
-            ),
+            **functions.build_step(functions.plan, "verify", ("inSync",)),
             "ResultPath": "$.verified",
             "Retry": [
-                build_retrier(NON_RETRYABLE_ERRORS, 1, 0),
-                build_retrier([SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS], 5, 3),
+                build_retrier(NON_RETRYABLE_ERRORS, seconds=1, attempts=0),
+                build_retrier(
+                    [SERVICE_UNAVAILABLE, *LAMBDA_SERVICE_ERRORS, *CRASH_ERRORS], seconds=5, attempts=3
+                ),
             ],
             # If verification fails, the outcome is reported as unverified.
             "Catch": [build_catcher(["States.ALL"], "NotifyOutcome")],
@@ -354,13 +347,9 @@ def _build_execution_states(functions: WorkflowTargets) -> dict[str, State]:
 def _build_notification_states(functions: WorkflowTargets, transitions: dict[str, str]) -> dict[str, State]:
     """Build the outcome states. The function derives the message from the state's name."""
     task = {
-        **build_invoke_task(
-            functions.get_target(functions.notify),
-            {"step": "notifyOutcome", **EXECUTION_PAYLOAD},
-            ("ending", "outcome", "cause"),
-        ),
+        **functions.build_step(functions.notify, "notifyOutcome", ("ending", "outcome", "cause")),
         "ResultPath": "$.notification",
-        "Retry": [build_retrier([*TRANSIENT_ERRORS, *CRASH_ERRORS[:3]], 5, 5)],
+        "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=5)],
         # For an unverified execution, only the rejected attempt is reported.
         "Catch": [
             build_catcher(list_error_names(errors.UnverifiedInvocationError), "Refused"),
@@ -368,6 +357,10 @@ def _build_notification_states(functions: WorkflowTargets, transitions: dict[str
         ],
     }
     return {name: {**task, "Next": next_state} for name, next_state in transitions.items()}
+
+
+def _build_succeed_states(*names: str) -> dict[str, State]:
+    return {name: {"Type": "Succeed"} for name in names}
 
 
 def _build_failure_states() -> dict[str, State]:

@@ -41,6 +41,7 @@ class FleetAccess(Construct):
         super().__init__(scope, construct_id)
         readers = [arn for fleet in fleets for arn in fleet.role_arns]
         writers = [f"{arn.partition(':role/')[0]}:role/{REVERT_ROLE_NAME}" for arn in readers]
+
         if local := [fleet for fleet in fleets if not fleet.is_remote]:
             reader = self._create_role("Reader", "reads stacks to plan and verify reverts", planner, executor)
             writer = self._create_role("Writer", "applies approved reverts to discovered stacks", executor)
@@ -52,6 +53,7 @@ class FleetAccess(Construct):
                 handler.function.add_environment("FLEET_WRITER_ARN", writer.role_arn)
             readers.append(reader.role_arn)
             writers.append(writer.role_arn)
+
         _allow_roles(planner.role, readers, [READER_ROLE_NAME], fleets)
         _allow_roles(executor.role, [*readers, *writers], [READER_ROLE_NAME, REVERT_ROLE_NAME], fleets)
 
@@ -79,12 +81,14 @@ def _allow_roles(
     caller: iam.Role, arns: list[str], names: Sequence[str], fleets: Sequence[ScheduledFleet]
 ) -> None:
     """Allow assuming the roles `arns`, and the roles `names` in the units that allow reverts."""
-    statements = [iam.PolicyStatement(actions=["sts:AssumeRole"], resources=arns)] if arns else []
+    statements = []
+    if arns:
+        statements.append(iam.PolicyStatement(actions=["sts:AssumeRole"], resources=arns))
     for fleet in fleets:
         if fleet.organization_id and fleet.revert_units:
-            statements += (
-                allow_member_role(name, fleet.organization_id, fleet.revert_units) for name in names
-            )
+            for name in names:
+                statements.append(allow_member_role(name, fleet.organization_id, fleet.revert_units))
             suppress_wildcard_arns(caller, MEMBER_ROLE_JUSTIFICATION, *map(get_member_role_arn, names))
+
     for statement in compact_statements(statements, "AssumeFleetRoles"):
         caller.add_to_policy(statement)

@@ -49,14 +49,18 @@ def grant_stack_access(
         for policy in reads:
             policy.attach_to_role(handler.role)
         configure_stacks(handler, config, shared, can_write=handler is executor)
+
     name = cdk.Stack.of(scope).stack_name
     for statement in (*approval_iam.build_lock_statements(stacks), *_deny_deployment(name, shared)):
         executor.role.add_to_policy(statement)
+
     denied = build_revert_denies(name, shared, config)
     if fleets := [fleet for fleet in config.fleets if fleet.revert]:
         planner.role.add_to_policy(approval_iam.allow_report_listing(shared.reports.bucket_arn))
         FleetAccess(scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied)
-    if not (local_stacks := [watched for watched in stacks if not watched.role_arn]):
+
+    local_stacks = [watched for watched in stacks if not watched.role_arn]
+    if not local_stacks:
         return None
     _suppress_nag_findings(planner.role, executor.role, local_stacks)
     writer = RevertRole(scope, "Writer", executor=executor, stacks=local_stacks, denied=denied)

@@ -36,11 +36,13 @@ def configure_stacks(
         shared: The deployment's shared resources.
         can_write: Whether the function locks stacks.
     """
-    function, defaults = handler.function, config.defaults
+    function = handler.function
+    defaults = config.defaults
     _add_settings(handler, config, lambda table: _build_settings(table, defaults))
     function.add_environment("STATE_BUCKET", defaults.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}")
     function.add_environment("STATE_PREFIX", defaults.state_prefix)
     function.add_environment("UNDECLARED", defaults.undeclared)
+
     if any(table.revert and SourceKind.CLOUDFORMATION in table.revert_kinds for table in config.tables):
         function.add_environment("CONTROL_BUCKET", shared.control.bucket_name)
         grant_control_read(handler.role, shared.control.bucket_arn, ANY_STACK)
@@ -69,16 +71,22 @@ def _add_settings(
 
     If a fleet allows reverts, the tables that do not are passed too, because they can take precedence.
     """
-    fleets = config.fleets_by_precedence if any(fleet.revert for fleet in config.fleets) else []
-    settings = {
-        "/".join(filter(None, watched.identity)): build(watched) if watched.revert else {"revert": False}
-        for watched in config.stacks
-        if watched.revert or fleets
-    }
+    fleets = []
+    if any(fleet.revert for fleet in config.fleets):
+        fleets = config.fleets_by_precedence
+
+    settings = {}
+    for watched in config.stacks:
+        key = "/".join(part for part in watched.identity if part)
+        if watched.revert:
+            settings[key] = build(watched)
+        elif fleets:
+            settings[key] = {"revert": False}
     for fleet in fleets:
         own = {"fleet": fleet.discovery_settings, "revert": fleet.revert}
         settings[fleet.name] = build(fleet) | own
     add_settings(handler.function, "REVERTIBLE_STACKS", settings)
+
     if fleets and config.organization_id:
         grant_organization_role(handler.role, config.organization_id)
         handler.role.add_to_policy(
@@ -93,6 +101,7 @@ def _build_settings(table: WatchedStack | ScheduledFleet, defaults: DeploymentDe
         "undeclared": table.undeclared,
         "grants": {to_camel(name): items for name, items in asdict(describe_grants(table)).items() if items},
     }
+
     # The environment has these values, and its size is limited.
     in_environment = {"statePrefix": defaults.state_prefix, "undeclared": defaults.undeclared}
     if isinstance(table, WatchedStack) and table.role_arn:

@@ -27,9 +27,13 @@ from . import trimming
 _INFRA_DIR = Path(__file__).parents[1]
 _PACKAGED = (_INFRA_DIR / "functions").is_dir()
 """True in the installed package, which contains the functions; False in a checkout."""
-FUNCTIONS_DIR = (_INFRA_DIR if _PACKAGED else _INFRA_DIR.parent) / "functions"
+if _PACKAGED:
+    FUNCTIONS_DIR = _INFRA_DIR / "functions"
+    CACHE_DIR = Path.home() / ".cache" / "driftwarden"
+else:
+    FUNCTIONS_DIR = _INFRA_DIR.parent / "functions"
+    CACHE_DIR = _INFRA_DIR.parent / ".build"
 LOCK_FILE = FUNCTIONS_DIR / "requirements.txt"
-CACHE_DIR = Path.home() / ".cache" / "driftwarden" if _PACKAGED else _INFRA_DIR.parent / ".build"
 # Fixed modification time. The zip format cannot store dates before 1980.
 EPOCH = 315_619_200
 
@@ -50,8 +54,15 @@ class BuildTarget:
     @property
     def lambda_architecture(self) -> lambda_.Architecture:
         """The matching Lambda architecture."""
-        arm = self.architecture == "arm64"
-        return lambda_.Architecture.ARM_64 if arm else lambda_.Architecture.X86_64
+        if self.architecture == "arm64":
+            return lambda_.Architecture.ARM_64
+        return lambda_.Architecture.X86_64
+
+
+def _detect_architecture() -> str:
+    if platform.machine() in ("arm64", "aarch64"):
+        return "arm64"
+    return "x86_64"
 
 
 LAMBDA_TARGET = BuildTarget(
@@ -62,7 +73,7 @@ LAMBDA_TARGET = BuildTarget(
 )
 LOCAL_TARGET = BuildTarget(
     version=f"{sys.version_info.major}.{sys.version_info.minor}",
-    architecture="arm64" if platform.machine() in ("arm64", "aarch64") else "x86_64",
+    architecture=_detect_architecture(),
 )
 TARGETS = {"lambda": LAMBDA_TARGET, "local": LOCAL_TARGET}
 
@@ -127,7 +138,7 @@ def create_code_asset(bundler: cdk.ILocalBundling) -> lambda_.AssetCode:
 
 def build_dependency_layer(target: BuildTarget) -> Path:
     """Build the dependency layer and return its directory, cached until the build inputs change."""
-    build_inputs = (target, bool(_find_interpreter(target)), sorted(trimming.list_required_services()))
+    build_inputs = (target, bool(find_interpreter(target)), sorted(trimming.list_required_services()))
     cache_input = LOCK_FILE.read_bytes() + _read_build_scripts() + repr(build_inputs).encode()
     prefix = f"layer-{target.version}-{target.architecture}-"
     layer_dir = CACHE_DIR / (prefix + hashlib.sha256(cache_input).hexdigest()[:16])
@@ -166,21 +177,23 @@ def install_wheels(folder: Path, target: BuildTarget, *pip_args: str) -> None:
 
 def finalize_bundle(folder: Path, target: BuildTarget, *, runtime_path: str) -> None:
     """Compile a bundle and normalize metadata, modes and timestamps so that it is reproducible."""
-    for record in [*folder.rglob("*.dist-info/RECORD"), *folder.rglob("*.dist-info/INSTALLER")]:
-        record.unlink()
-    for extra in [*folder.rglob("*.dist-info/REQUESTED"), *folder.rglob("*.dist-info/direct_url.json")]:
-        extra.unlink()
+    for name in ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json"):
+        for path in list(folder.rglob(f"*.dist-info/{name}")):
+            path.unlink()
     for programs in folder.glob("*/bin"):
         shutil.rmtree(programs)
     _compile(folder, target, runtime_path)
     for path in sorted([folder, *folder.rglob("*")]):
-        path.chmod(0o755 if path.is_dir() else 0o644)
+        if path.is_dir():
+            path.chmod(0o755)
+        else:
+            path.chmod(0o644)
         os.utime(path, (EPOCH, EPOCH))
 
 
 def _compile(folder: Path, target: BuildTarget, runtime_path: str) -> None:
     """Precompile unchecked bytecode, which halves cold start time, if the target's interpreter exists."""
-    python = _find_interpreter(target)
+    python = find_interpreter(target)
     if not python:
         return
     command = [python, "-m", "compileall", "-q", "--invalidation-mode=unchecked-hash"]
@@ -189,7 +202,7 @@ def _compile(folder: Path, target: BuildTarget, runtime_path: str) -> None:
 
 
 @cache
-def _find_interpreter(target: BuildTarget) -> str:
+def find_interpreter(target: BuildTarget) -> str:
     """Return the path of a matching interpreter (current, on PATH or from uv), or warn once and return ""."""
     if target.version == LOCAL_TARGET.version:
         return sys.executable
@@ -204,9 +217,13 @@ def _find_interpreter(target: BuildTarget) -> str:
 
 
 def _check_interpreter(python: str | None) -> str:
-    # A version manager's shim can be on PATH without a working interpreter.
-    runs = python and subprocess.run([python, "-c", ""], capture_output=True, check=False).returncode == 0  # noqa: S603
-    return python if python and runs else ""
+    """Return the path if it runs, or else "". A version manager's shim can lack a working interpreter."""
+    if not python:
+        return ""
+    result = subprocess.run([python, "-c", ""], capture_output=True, check=False)  # noqa: S603
+    if result.returncode:
+        return ""
+    return python
 
 
 def _install_interpreter(version: str) -> str:

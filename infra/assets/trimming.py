@@ -79,12 +79,16 @@ def _trim_service(folder: Path) -> None:
 
 
 def _drop_documentation(path: Path) -> None:
-    compressed = path.suffix == ".gz"
-    model = json.loads(gzip.decompress(path.read_bytes()) if compressed else path.read_bytes())
-    # Store plain JSON: it loads faster, and the layer is zipped anyway.
-    plain = path.with_suffix("") if compressed else path
+    content = path.read_bytes()
+    target = path
+    if path.suffix == ".gz":
+        # Store plain JSON: it loads faster, and the layer is zipped anyway.
+        content = gzip.decompress(content)
+        target = path.with_suffix("")
+
+    model = _strip_documentation(json.loads(content))
     path.unlink()
-    plain.write_text(json.dumps(_strip_documentation(model), separators=(",", ":")))
+    target.write_text(json.dumps(model, separators=(",", ":")))
 
 
 def _strip_documentation(value: Any) -> Any:
@@ -92,10 +96,17 @@ def _strip_documentation(value: Any) -> Any:
 
     `clientContextParams` is kept intact because botocore reads its documentation when creating a client.
     """
-    if isinstance(value, dict):
-        return {
-            key: inner if key == "clientContextParams" else _strip_documentation(inner)
-            for key, inner in value.items()
-            if not (key == "documentation" and isinstance(inner, str))
-        }
-    return [_strip_documentation(inner) for inner in value] if isinstance(value, list) else value
+    if isinstance(value, list):
+        return [_strip_documentation(inner) for inner in value]
+    if not isinstance(value, dict):
+        return value
+
+    stripped = {}
+    for key, inner in value.items():
+        if key == "documentation" and isinstance(inner, str):
+            continue
+        if key == "clientContextParams":
+            stripped[key] = inner
+        else:
+            stripped[key] = _strip_documentation(inner)
+    return stripped

@@ -31,7 +31,9 @@ def _split(stacks: Iterable[WatchedStack], modulus: int) -> dict[int, list[Watch
     groups: dict[int, list[WatchedStack]] = {}
     for watched in stacks:
         digest = hashlib.sha256("\n".join(watched.identity).encode()).digest()
-        groups.setdefault(int.from_bytes(digest[:8]) % modulus + 1, []).append(watched)
+        number = int.from_bytes(digest[:8]) % modulus + 1
+        groups.setdefault(number, []).append(watched)
+
     for number in list(groups):
         if len(groups[number]) > MAX_SCANNERS_PER_STACK:
             groups.update(_split(groups.pop(number), 2 * modulus))
@@ -59,12 +61,17 @@ class StackSetTargets:
 
 def list_stack_set_targets(config: DeploymentConfig) -> StackSetTargets:
     """Combine the targets of all fleets, because their roles and rules have the same names."""
+    readers: set[str] = set()
+    reverters: set[str] = set()
+    forwarders: set[str] = set()
+    for fleet in config.fleets:
+        readers.update(fleet.parents)
+        if fleet.revert:
+            reverters.update(fleet.revert_units)
+        if fleet.forward_events:
+            forwarders.update(fleet.parents)
     return StackSetTargets(
-        readers=sorted({parent for fleet in config.fleets for parent in fleet.parents}),
-        reverters=sorted({unit for fleet in config.fleets if fleet.revert for unit in fleet.revert_units}),
-        forwarders=sorted(
-            {unit for fleet in config.fleets if fleet.forward_events for unit in fleet.parents}
-        ),
+        readers=sorted(readers), reverters=sorted(reverters), forwarders=sorted(forwarders)
     )
 
 
@@ -76,4 +83,6 @@ def is_whole_organization(parents: Iterable[str]) -> bool:
 def list_dependent_stacks(config: DeploymentConfig) -> list[str]:
     """Return the names of all stacks except the main one."""
     scanners = [get_scanner_stack_name(config, number) for number in assign_scanner_stacks(config)]
-    return [*scanners, get_fleets_stack_name(config)] if config.fleets else scanners
+    if not config.fleets:
+        return scanners
+    return [*scanners, get_fleets_stack_name(config)]

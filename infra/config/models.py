@@ -24,7 +24,9 @@ __all__ = ["DeploymentConfig", "DeploymentDefaults", "ScheduledFleet", "WatchedS
 
 def _apply_defaults(table: StackTable, info: ValidationInfo) -> StackTable:
     # Invalid defaults are absent, and have their own error.
-    return table.apply_defaults(info.data["defaults"]) if "defaults" in info.data else table
+    if "defaults" not in info.data:
+        return table
+    return table.apply_defaults(info.data["defaults"])
 
 
 class DeploymentConfig(BaseModel):
@@ -47,24 +49,28 @@ class DeploymentConfig(BaseModel):
     def _validate_unique_stacks(self) -> DeploymentConfig:
         for (account, region, name), count in Counter(stack.identity for stack in self.stacks).items():
             if count > 1:
-                location = f"{region} of account {account}" if account else region
+                location = region
+                if account:
+                    location += f" of account {account}"
                 raise ValueError(f"stack {name} in {location} is listed twice")
         return self
 
     @model_validator(mode="after")
     def _validate_revert_targets(self) -> DeploymentConfig:
         for stack in self.stacks:
-            if stack.revert and has_own_name(stack.ref, self.defaults.deployment):
-                raise ValueError(
-                    f"revert: stack {stack.name} is part of Driftwarden, which never reverts itself"
-                )
-            if stack.revert and (tool := find_managing_tool(stack.ref)):
-                raise ValueError(f"revert: stack {stack.name} is managed by {tool.name}; remove the setting")
-            if not stack.revert and any(p.revert and stack.is_nested_in(p) for p in self.stacks):
+            if stack.revert:
+                self._require_revertible(stack)
+            elif any(other.revert and stack.is_nested_in(other) for other in self.stacks):
                 raise ValueError(
                     f"revert: stack {stack.name} is nested in a stack that allows it; set revert = true"
                 )
         return self
+
+    def _require_revertible(self, stack: WatchedStack) -> None:
+        if has_own_name(stack.ref, self.defaults.deployment):
+            raise ValueError(f"revert: stack {stack.name} is part of Driftwarden, which never reverts itself")
+        if tool := find_managing_tool(stack.ref):
+            raise ValueError(f"revert: stack {stack.name} is managed by {tool.name}; remove the setting")
 
     @model_validator(mode="after")
     def _validate_deployers(self) -> DeploymentConfig:

@@ -24,11 +24,10 @@ def reject_placeholders(config: DeploymentConfig) -> None:
     Raises:
         ConfigurationError: Placeholders remain. It has one line per setting.
     """
-    errors = [
-        f"{key}: {match[0]} is a placeholder; replace it before deploying to AWS"
-        for key, text in _iter_strings(config.model_dump(exclude_defaults=True))
-        if (match := _PLACEHOLDER.search(text))
-    ]
+    errors = []
+    for key, text in _iter_strings(config.model_dump(exclude_defaults=True)):
+        if match := _PLACEHOLDER.search(text):
+            errors.append(f"{key}: {match[0]} is a placeholder; replace it before deploying to AWS")
     if errors:
         raise ConfigurationError(*errors)
 
@@ -48,6 +47,9 @@ def iter_warnings(config: DeploymentConfig) -> Iterator[str]:
 def _iter_strings(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
     if isinstance(value, str):
         yield ".".join(path), value
-    elif isinstance(value, dict | list):
-        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+    elif isinstance(value, dict):
+        for key, item in value.items():
             yield from _iter_strings(item, (*path, str(key)))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _iter_strings(item, (*path, str(index)))

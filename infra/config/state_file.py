@@ -38,26 +38,31 @@ def read_state_file(path: Path) -> StateFileSummary:
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise ValueError(f"{path} is not a state record ({type(error).__name__})") from error
     resources = [row for row in rows if isinstance(row, dict) and isinstance(row.get("resourceType"), str)]
-    parameters = {
-        str(row["physicalId"])
-        for row in resources
-        if row["resourceType"] == "AWS::SSM::Parameter" and row.get("physicalId")
-    }
-    roles = {_get_role_identifier(row) for row in resources if row["resourceType"] == "AWS::IAM::Role"} - {""}
-    referenced_roles = {
-        text
-        for row in resources
-        for text in iter_strings(row.get("properties"))
-        if re.match(ROLE_ARN_PATTERN, text)
-    }
+
+    parameters = set()
+    roles = set()
+    for row in resources:
+        if row["resourceType"] == "AWS::SSM::Parameter" and row.get("physicalId"):
+            parameters.add(str(row["physicalId"]))
+        if row["resourceType"] == "AWS::IAM::Role":
+            roles.add(_get_role_identifier(row))
+        roles.update(_list_role_arns(row.get("properties")))
+    roles.discard("")
+
     return StateFileSummary(
         types=tuple(sorted({row["resourceType"] for row in resources})),
         parameters=tuple(sorted(parameters)),
-        roles=tuple(sorted(roles | referenced_roles)),
+        roles=tuple(sorted(roles)),
     )
 
 
 def _get_role_identifier(row: dict[str, Any]) -> str:
     """Return the role's ARN, which includes its path, or its name if no ARN was recorded."""
-    arns = [text for text in iter_strings(row.get("attributes")) if re.match(ROLE_ARN_PATTERN, text)]
-    return arns[0] if arns else str(row.get("physicalId") or "")
+    arns = _list_role_arns(row.get("attributes"))
+    if arns:
+        return arns[0]
+    return str(row.get("physicalId") or "")
+
+
+def _list_role_arns(value: Any) -> list[str]:
+    return [text for text in iter_strings(value) if re.match(ROLE_ARN_PATTERN, text)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, Final, Self
+from typing import Any, Final, NamedTuple, Self
 
 from pydantic import Field, ValidationInfo, field_validator
 
@@ -30,6 +30,14 @@ _REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)
 _WITH_ROLE: Final = "with role_arn; grant it to that role in its account"
 
 
+class StackIdentity(NamedTuple):
+    """What makes a listed stack unique. `account` is empty for the deployment's own account."""
+
+    account: str
+    region: str
+    qualified_name: str
+
+
 class StackTable(CommonSettings):
     """Base of `[[stacks]]` and `[[fleets]]`. In a `DeploymentConfig`, a table holds its effective values."""
 
@@ -48,7 +56,7 @@ class StackTable(CommonSettings):
         return "iam:PassRole" in self.extra_write_actions and not self.pass_roles
 
     def inherit(self, defaults: DeploymentDefaults, names: Iterable[str]) -> Self:
-        """Return a copy in which those of `names` that only `defaults` sets have its values.
+        """Return a copy that takes the settings in `names` from `defaults`, unless the table sets them.
 
         `model_fields_set` still names only the table's own settings.
         """
@@ -76,7 +84,9 @@ class StackTable(CommonSettings):
         return table
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
-        names = {"state_kms_key_arn"} if self.is_remote else set()
+        names = set()
+        if self.is_remote:
+            names.add("state_kms_key_arn")
         if not all(map(is_template_reader, self.reader_role_arns)):
             names.update(ReadGrants.model_fields)
         return names
@@ -93,6 +103,7 @@ class StackTable(CommonSettings):
         self._reject_unless(not self.is_remote, ["state_kms_key_arn"], _WITH_ROLE)
 
     def _reject_unless(self, is_used: bool, names: Iterable[str], reason: str) -> None:
+        """Raise ValueError if one of the settings is configured although it would not be used."""
         fields = type(self).model_fields
         configured = [name for name in names if getattr(self, name) != fields[name].default]
         if configured and not is_used:
@@ -127,8 +138,10 @@ class WatchedStack(StackTable):
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         ref = self.inherit(defaults, ["source"]).ref
-        protected = {"revert"} if is_protected(ref, defaults.deployment) else set()
-        return super()._list_inapplicable_defaults(defaults) | protected
+        names = super()._list_inapplicable_defaults(defaults)
+        if is_protected(ref, defaults.deployment):
+            names.add("revert")
+        return names
 
     def _validate(self) -> None:
         if self.resource_types is not None and self.state_file is not None:
@@ -144,11 +157,13 @@ class WatchedStack(StackTable):
 
     @property
     def reader_role_arns(self) -> list[str]:
-        return [self.role_arn] if self.role_arn else []
+        if not self.role_arn:
+            return []
+        return [self.role_arn]
 
     def is_nested_in(self, ancestor: WatchedStack) -> bool:
         """Return whether this stack is a descendant of `ancestor`."""
-        return self.ref.is_nested_in(ancestor.ref) and self.identity[0] == ancestor.identity[0]
+        return self.ref.is_nested_in(ancestor.ref) and self.identity.account == ancestor.identity.account
 
     @property
     def kinds(self) -> tuple[SourceKind, ...]:
@@ -165,15 +180,19 @@ class WatchedStack(StackTable):
         return StackRef(self.name, self.region, self.source)
 
     @property
-    def identity(self) -> tuple[str, str, str]:
-        """Unique (account, region, qualified name). The account is empty for the deployment's own."""
-        return self.role_arn.split(":")[4] if self.role_arn else "", self.region, self.ref.qualified_name
+    def identity(self) -> StackIdentity:
+        account = ""
+        if self.role_arn:
+            account = self.role_arn.split(":")[4]
+        return StackIdentity(account, self.region, self.ref.qualified_name)
 
     @property
     def passes_any_role(self) -> bool:
-        return super().passes_any_role and not (
-            self.state_file and read_state_file(Path(self.state_file)).roles
-        )
+        if not super().passes_any_role:
+            return False
+        if not self.state_file:
+            return True
+        return not read_state_file(Path(self.state_file)).roles
 
 
 class ScheduledFleet(StackTable, FleetDefinition):
@@ -190,7 +209,9 @@ class ScheduledFleet(StackTable, FleetDefinition):
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         names = super()._list_inapplicable_defaults(defaults)
-        return names if self._has_revert_accounts else names | {"revert"}
+        if self._has_revert_accounts:
+            return names
+        return names | {"revert"}
 
     @property
     def _has_revert_accounts(self) -> bool:

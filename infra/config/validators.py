@@ -24,13 +24,11 @@ _MAX_APPROVAL_DAYS: Final = 89
 def list_regions() -> frozenset[str]:
     """Return the regions of all partitions known to botocore."""
     session = get_session()
-    partitions = session.get_available_partitions()
-    return frozenset(
-        region
-        for partition in partitions
-        for service in ("cloudformation", "lambda")
-        for region in session.get_available_regions(service, partition_name=partition)
-    )
+    regions: set[str] = set()
+    for partition in session.get_available_partitions():
+        for service in ("cloudformation", "lambda"):
+            regions.update(session.get_available_regions(service, partition_name=partition))
+    return frozenset(regions)
 
 
 def validate_region(value: str) -> str:
@@ -82,4 +80,6 @@ def validate_type_name(value: str) -> str:
 def _suggest_similar(value: str, known: Iterable[str]) -> str:
     """Return `; did you mean ...?` with the closest known values, or an empty string."""
     close = find_similar(value, known)
-    return f"; did you mean {' or '.join(close)}?" if close else ""
+    if not close:
+        return ""
+    return f"; did you mean {' or '.join(close)}?"

@@ -45,12 +45,19 @@ class FleetMachineProps:
 
 def build_fleet_definition(props: FleetMachineProps) -> dict[str, Any]:
     """Build the definition of a fleet's state machine."""
-    shards = {"shards.$": "$.accounts.shards"} if props.is_sharded else {}
+    first_state = "Discover"
+    listing_states = {}
+    shards = {}
+    if props.is_sharded:
+        first_state = "ListAccounts"
+        listing_states = _build_listing_states(props)
+        shards = {"shards.$": "$.accounts.shards"}
+
     return {
         "Comment": "Scans the stacks of a fleet. Takes no input; redrive it after a failure.",
-        "StartAt": "ListAccounts" if props.is_sharded else "Discover",
+        "StartAt": first_state,
         "States": {
-            **(_build_listing_states(props) if props.is_sharded else {}),
+            **listing_states,
             "Discover": {
                 **_build_coordinator_task(props, "discover", ("found", "bucket", "regions"), shards),
                 "ResultPath": "$.discovered",
@@ -111,11 +118,12 @@ def _build_coordinator_task(
         "step": step,
         "run.$": "$$.Execution.Name",
         "started.$": "$$.Execution.StartTime",
-        **({} if props.is_manual else {"executionInput.$": "$$.Execution.Input"}),
     }
+    if not props.is_manual:
+        payload["executionInput.$"] = "$$.Execution.Input"
     return {
         **build_invoke_task(target, payload, result_keys),
-        "Retry": [build_retrier([*LAMBDA_SERVICE_ERRORS, "PublishError"], 5, 4)],
+        "Retry": [build_retrier([*LAMBDA_SERVICE_ERRORS, "PublishError"], seconds=5, attempts=4)],
     }
 
 
@@ -182,7 +190,8 @@ def _build_scan_task(props: FleetMachineProps) -> State:
         "Parameters": {"FunctionName": props.scanner_arn, "Payload.$": "$"},
         "OutputPath": "$.Payload",
         "Retry": [
-            build_retrier(LAMBDA_SERVICE_ERRORS, 10, 6) | {"MaxDelaySeconds": 300, "JitterStrategy": "FULL"}
+            build_retrier(LAMBDA_SERVICE_ERRORS, seconds=10, attempts=6)
+            | {"MaxDelaySeconds": 300, "JitterStrategy": "FULL"}
         ],
         "End": True,
     }

@@ -44,13 +44,12 @@ def create_fleet_alarms(
     )
     evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
     if evaluation:
-        description = f"of fleet {fleet.name} "
         create_missed_scan_alarm(
             scope,
             f"Silent-{fleet.name}",
             machine.metric_succeeded(),
             evaluation,
-            description,
+            f"of fleet {fleet.name}",
             topic,
         )
 

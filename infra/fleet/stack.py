@@ -18,7 +18,7 @@ from driftwarden.fleet.organization import READER_ROLE_NAME
 from driftwarden.reports.storage.keys import FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name
-from ..config.models import DeploymentConfig, ScheduledFleet, WatchedStack
+from ..config.models import DeploymentConfig, ScheduledFleet
 from ..iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
 from ..iam.fleet_reader import grant_account_read, grant_security_hub_import, list_local_bucket_arns
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
@@ -111,6 +111,7 @@ class FleetInfrastructure(Construct):
         self._reports = self._shared.reports.bucket_arn
         self._config = config
         self._fleets = config.fleets
+
         self._reader = iam.Role(
             self,
             "Reader",
@@ -127,11 +128,13 @@ class FleetInfrastructure(Construct):
             "discovers fleet stacks and summarizes runs",
             self._build_coordinator_statements(),
         )
+
         for handler in (self._scanner, self._coordinator):
             add_fleet_settings(handler.function, config.fleets, config.defaults)
         AlertQueue(self, "Alerts", shared=shared, scanner=self._scanner, coordinator=self._coordinator)
         if url := config.defaults.heartbeat_url:
             self._coordinator.function.add_environment("HEARTBEAT_URL", url)
+
         self._configure_exclusions()
         self._grant_reader_access(config)
         if any(SourceKind.CLOUDFORMATION in fleet.kinds for fleet in config.fleets):
@@ -139,6 +142,7 @@ class FleetInfrastructure(Construct):
         if config.event_watched_fleets:
             self._configure_change_events(config.event_watched_fleets)
         self._suppress_nag_findings()
+
         self._watched = _list_watched_buckets_and_accounts(config)
         for fleet in config.fleets:
             self._add_fleet(fleet)
@@ -219,13 +223,13 @@ class FleetInfrastructure(Construct):
 
     def _build_alert_statements(self) -> Iterator[iam.PolicyStatement]:
         defaults = self._shared.defaults
-        chat = [get_chat_topic_arn(defaults)] if any(fleet.chat for fleet in self._fleets) else []
         topics = [
             self._shared.alerts.topic_arn,
             get_urgent_topic_arn(defaults),
             *get_owner_topic_arns(defaults),
-            *chat,
         ]
+        if any(fleet.chat for fleet in self._fleets):
+            topics.append(get_chat_topic_arn(defaults))
         yield iam.PolicyStatement(actions=[*ALERT_ACTIONS], resources=topics)
         yield allow_key_use(self._shared.key.key_arn, "s3", "sns", "sqs")
 
@@ -238,7 +242,10 @@ class FleetInfrastructure(Construct):
         cast("iam.CfnRole", self._reader.node.default_child).add_property_override(
             "AssumeRolePolicyDocument.Statement.0.Condition", {"ArnEquals": {"aws:PrincipalArn": callers}}
         )
-        actions = ["organizations:ListAccounts", *(UNIT_ACTIONS if config.organization_id else ())]
+
+        actions = ["organizations:ListAccounts"]
+        if config.organization_id:
+            actions.extend(UNIT_ACTIONS)
         self._reader.add_to_policy(iam.PolicyStatement(sid="ListAccounts", actions=actions, resources=["*"]))
         suppress_all_resources(
             self._reader,
@@ -246,6 +253,7 @@ class FleetInfrastructure(Construct):
         )
         if config.organization_id:
             grant_organization_role(self._coordinator.role, config.organization_id)
+
         local_fleets = [fleet for fleet in config.fleets if not fleet.is_remote]
         if local_fleets:
             reads = create_default_read_policies(self)
@@ -266,7 +274,8 @@ class FleetInfrastructure(Construct):
         self._reader.add_to_policy(allow_own_environment_reads(self._shared.key.key_arn))
 
     def _configure_change_events(self, fleets: list[ScheduledFleet]) -> None:
-        name, indexes = get_changes_queue_name(self._shared.defaults), self._get_document_arns("names")
+        name = get_changes_queue_name(self._shared.defaults)
+        indexes = self._get_document_arns("names")
         for statement in (
             iam.PolicyStatement(actions=["s3:GetObject", "s3:PutObject"], resources=indexes),
             iam.PolicyStatement(
@@ -350,17 +359,20 @@ class FleetInfrastructure(Construct):
 
 
 def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, list[str]]:
-    roles: list[tuple[str | None, ScheduledFleet | WatchedStack]] = [(s.role_arn, s) for s in config.stacks]
-    for fleet in config.fleets:
-        roles += [(role, fleet) for role in fleet.role_arns] if fleet.is_remote else [(None, fleet)]
-    accounts = {role: role.split(":")[4] if role else cdk.Aws.ACCOUNT_ID for role, _ in roles}
-    buckets = {
-        table.state_bucket or f"cdkd-state-{accounts[role]}"
-        for role, table in roles
-        if SourceKind.CDKD in table.kinds
-    }
+    """Return the fields of the coordinator's event that say what the whole deployment watches."""
+    accounts = {cdk.Aws.ACCOUNT_ID}
+    buckets: set[str] = set()
+    for table in config.tables:
+        if table.is_remote:
+            table_accounts = [arn.split(":")[4] for arn in table.reader_role_arns]
+        else:
+            table_accounts = [cdk.Aws.ACCOUNT_ID]
+        accounts.update(table_accounts)
+        if SourceKind.CDKD in table.kinds:
+            buckets.update(table.state_bucket or f"cdkd-state-{account}" for account in table_accounts)
+
     return {
         "watchedBuckets": sorted(buckets),
-        "watchedAccounts": sorted({*accounts.values(), cdk.Aws.ACCOUNT_ID}),
+        "watchedAccounts": sorted(accounts),
         "watchedParents": sorted({parent for fleet in config.fleets for parent in fleet.parents}),
     }

@@ -16,7 +16,7 @@ from ..config.tables import StackTable
 from .cloudformation import get_state_unconfirmed_arn
 from .principals import allow_key_use
 from .reads import allow_update_reads, deny_parameter_decryption
-from .scanner import build_scanner_statements, get_state_bucket_name
+from .scanner import build_scanner_statements, get_state_bucket_arn
 from .self_protection import deny_bucket_changes
 from .statements import compact_statements
 
@@ -216,27 +216,29 @@ def deny_state_changes(tables: Sequence[StackTable], defaults: DeploymentDefault
 
 def list_lock_arns(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the S3 ARN patterns of the cdkd locks of the stacks in this account and their nested stacks."""
-    local = [watched for watched in stacks if not watched.role_arn and watched.source == SourceKind.CDKD]
-    arns = (
-        f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}/"
-        f"{watched.state_prefix}/{name}/{watched.region}/lock.json"
-        for watched in local
-        for name in ((watched.name, f"{watched.name}~*") if len(local) <= _MAX_NAMED_LOCKS else ("*",))
-    )
+    local = _select_local_cdkd_stacks(stacks)
+    arns: list[str] = []
+    for watched in local:
+        if len(local) <= _MAX_NAMED_LOCKS:
+            names = [watched.name, f"{watched.name}~*"]
+        else:
+            names = ["*"]
+        prefix = f"{get_state_bucket_arn(watched)}/{watched.state_prefix}"
+        arns.extend(f"{prefix}/{name}/{watched.region}/lock.json" for name in names)
     return list(dict.fromkeys(arns))
 
 
 def list_unconfirmed_arns(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the S3 ARN patterns of the unconfirmed reverts of the cdkd stacks in this account."""
-    arns = (
-        get_state_unconfirmed_arn(
-            f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}",
-            watched.state_prefix,
-        )
-        for watched in stacks
-        if not watched.role_arn and watched.source == SourceKind.CDKD
-    )
+    arns = [
+        get_state_unconfirmed_arn(get_state_bucket_arn(watched), watched.state_prefix)
+        for watched in _select_local_cdkd_stacks(stacks)
+    ]
     return list(dict.fromkeys(arns))
+
+
+def _select_local_cdkd_stacks(stacks: Sequence[WatchedStack]) -> list[WatchedStack]:
+    return [watched for watched in stacks if not watched.role_arn and watched.source == SourceKind.CDKD]
 
 
 def _allow_state_access(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:

@@ -39,12 +39,25 @@ def grant_asset_reads(
 
 def grant_stack_asset_reads(role: iam.Role, stacks: Iterable[WatchedStack]) -> None:
     """Grant asset reads if one of the stacks is in this account and may have code or a definition in S3."""
-    needed = [(watched, _list_suffixes(watched)) for watched in stacks if not watched.role_arn]
-    if grants := [watched for watched, suffixes in needed if suffixes]:
-        grant_asset_reads(role, grants, sorted({suffix for _, suffixes in needed for suffix in suffixes}))
+    stacks_with_assets = []
+    all_suffixes: set[str] = set()
+    for watched in stacks:
+        if watched.role_arn:
+            continue
+        if suffixes := _list_suffixes(watched):
+            stacks_with_assets.append(watched)
+            all_suffixes.update(suffixes)
+
+    if stacks_with_assets:
+        grant_asset_reads(role, stacks_with_assets, sorted(all_suffixes))
 
 
-def _list_suffixes(watched: WatchedStack) -> tuple[str, ...]:
+def _list_suffixes(watched: WatchedStack) -> list[str]:
+    """Return the file name extensions of the assets that the stack's resource types can have."""
     types = get_resource_types(watched)
-    code = _CODE_SUFFIXES if "AWS::Lambda::Function" in types else ()
-    return code + (_DEFINITION_SUFFIXES if any(map(list_s3_sources, types)) else ())
+    suffixes: list[str] = []
+    if "AWS::Lambda::Function" in types:
+        suffixes.extend(_CODE_SUFFIXES)
+    if any(list_s3_sources(name) for name in types):
+        suffixes.extend(_DEFINITION_SUFFIXES)
+    return suffixes

@@ -42,8 +42,11 @@ def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> Non
         layout = ControlKeys(stack.account)
         builders = (layout.build_acceptances_key, layout.build_lock_key, layout.build_unconfirmed_key)
         keys += [build_key(stack.ref) for build_key in builders]
-    # The bucket has no other objects, and the executor's role is near IAM's size quota.
-    arns = [f"{bucket_arn}/{key}" for key in (["*"] if ANY_STACK in stacks else keys)]
+    if ANY_STACK in stacks:
+        # The bucket has no other objects, and the executor's role is near IAM's size quota.
+        keys = ["*"]
+    arns = [f"{bucket_arn}/{key}" for key in keys]
+
     # Without ListBucket, S3 reports a missing object as denied.
     role.add_to_policy(
         iam.PolicyStatement(
@@ -64,7 +67,8 @@ def grant_control_read(role: iam.Role, bucket_arn: str, *stacks: StackId) -> Non
 
 def grant_control_writes(role: iam.Role, bucket_arn: str) -> None:
     """Allow locking stacks and recording unconfirmed reverts. Acceptances and rules stay read-only."""
-    locks, unconfirmed = get_control_locks_arn(bucket_arn), get_control_unconfirmed_arn(bucket_arn)
+    locks = get_control_locks_arn(bucket_arn)
+    unconfirmed = get_control_unconfirmed_arn(bucket_arn)
     role.add_to_policy(
         iam.PolicyStatement(
             sid="ManageControlLocks", actions=["s3:PutObject", "s3:DeleteObject"], resources=[locks]

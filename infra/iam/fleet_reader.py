@@ -59,6 +59,7 @@ def grant_account_read(
     ):
         role.add_to_policy(statement)
     suppress_secret_patterns(role, grants)
+
     records = [f"{bucket}/*" for bucket in bucket_arns]
     for sid, actions, resources in (
         ("LookUpCloudTrailEvents", ["cloudtrail:LookupEvents"], ["*"]),
@@ -77,9 +78,11 @@ def grant_account_read(
         ("ReadState", ["s3:GetObject"], records),
     ):
         role.add_to_policy(iam.PolicyStatement(sid=sid, actions=actions, resources=resources))
+
     rule_files = [f"{bucket}/{StateKeys('*').ignore_rules}" for bucket in bucket_arns]
     role.add_to_policy(allow_rule_version_reads(rule_files))
     role.add_to_policy(allow_state_decryption(*bucket_arns))
+
     suppress_all_resources(role, READ_JUSTIFICATIONS | ATTRIBUTION_JUSTIFICATION | _STATE_JUSTIFICATIONS)
     suppress_wildcard_arns(
         role,

@@ -16,4 +16,6 @@ def build_name_pattern(prefix: str) -> str:
     roles and rules keep 25 characters of the stack name, and buckets, whose limit is one lower, at least 24
     (https://github.com/convox/rack/issues/2297).
     """
-    return f"{prefix if cdk.Token.is_unresolved(prefix) else prefix[:KEPT_CHARS]}*"
+    if cdk.Token.is_unresolved(prefix):
+        return f"{prefix}*"
+    return f"{prefix[:KEPT_CHARS]}*"

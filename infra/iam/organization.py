@@ -11,6 +11,7 @@ from aws_cdk import aws_iam as iam
 from driftwarden.fleet.organization import ORGANIZATION_ROLE_NAME, READER_ROLE_NAME
 
 from ..config.tables import ScheduledFleet
+from ..shared.quotas import DEFAULT_TOKEN_LENGTH
 from .nag import suppress_wildcard_arns
 
 MEMBER_ROLE_JUSTIFICATION: Final = (
@@ -74,13 +75,17 @@ def allow_roles(role_arns: Iterable[str], sid: str = "AssumeRoles") -> Iterator[
     chunks: list[list[str]] = []
     room = 0
     for arn in role_arns:
-        size = len(f'"{arn}",') + 100 * cdk.Token.is_unresolved(arn)
+        size = len(f'"{arn}",')
+        if cdk.Token.is_unresolved(arn):
+            size += DEFAULT_TOKEN_LENGTH
         if size > room:
             chunks.append([])
             room = _MAX_ARN_CHARS
         chunks[-1].append(arn)
         room -= size
+
     for number, chunk in enumerate(chunks):
-        yield iam.PolicyStatement(
-            sid=f"{sid}{number}" if number else None, actions=["sts:AssumeRole"], resources=chunk
-        )
+        numbered_sid = None
+        if number > 0:
+            numbered_sid = f"{sid}{number}"
+        yield iam.PolicyStatement(sid=numbered_sid, actions=["sts:AssumeRole"], resources=chunk)

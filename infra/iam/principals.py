@@ -17,7 +17,10 @@ def create_service_principal(service: str) -> iam.ServicePrincipal:
     Services that may omit the key get `StringEqualsIfExists`. This is safe for Lambda, which cannot use an
     execution role from another account.
     """
-    operator = "StringEquals" if service in _SERVICES_WITH_SOURCE_ACCOUNT else "StringEqualsIfExists"
+    if service in _SERVICES_WITH_SOURCE_ACCOUNT:
+        operator = "StringEquals"
+    else:
+        operator = "StringEqualsIfExists"
     return iam.ServicePrincipal(
         f"{service}.amazonaws.com", conditions={operator: {"aws:SourceAccount": cdk.Aws.ACCOUNT_ID}}
     )
@@ -58,10 +61,17 @@ def allow_key_use(
         write: Allow `kms:GenerateDataKey` in addition to `kms:Decrypt`.
         sid: Statement id.
     """
-    region = cdk.Aws.REGION if cdk.Token.is_unresolved(key) else key.split(":")[3]
+    if cdk.Token.is_unresolved(key):
+        region = cdk.Aws.REGION
+    else:
+        region = key.split(":")[3]
+
+    actions = ["kms:Decrypt"]
+    if write:
+        actions.insert(0, "kms:GenerateDataKey")
     return iam.PolicyStatement(
         sid=sid,
-        actions=[*(["kms:GenerateDataKey"] if write else []), "kms:Decrypt"],
+        actions=actions,
         resources=[key],
         conditions=via_service_condition(*services, region=region),
     )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cache
@@ -16,6 +15,7 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.aws.data_actions import is_data_action
+from driftwarden.core.grouping import group_by
 from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_READ,
     MULTI_REGION_TYPES,
@@ -61,9 +61,22 @@ SECRET_SUFFIX: Final = "-??????"  # noqa: S105 - matches the random suffix of a 
 
 _SERVICES_WITH_DATA_LISTINGS: Final = frozenset(
     {
-        *("bedrock-agentcore", "cloudformation", "cognito-identity", "cognito-idp", "identitystore"),
-        *("profile", "qbusiness", "s3", "s3vectors", "ses", "ssm", "states"),
-        *("aidevops", "connect", "securityagent", "storagegateway"),
+        "bedrock-agentcore",
+        "cloudformation",
+        "cognito-identity",
+        "cognito-idp",
+        "identitystore",
+        "profile",
+        "qbusiness",
+        "s3",
+        "s3vectors",
+        "ses",
+        "ssm",
+        "states",
+        "aidevops",
+        "connect",
+        "securityagent",
+        "storagegateway",
     }
 )
 """No wildcards: some Describe or List actions of these services return credentials or user data."""
@@ -80,7 +93,9 @@ def get_configured_types(watched: WatchedStack) -> tuple[str, ...]:
         return tuple(watched.resource_types or ())
     types = read_state_file(Path(watched.state_file)).types
     # The file does not show which types its nested stacks contain.
-    return () if "AWS::CloudFormation::Stack" in types else types
+    if "AWS::CloudFormation::Stack" in types:
+        return ()
+    return types
 
 
 def get_resource_types(watched: WatchedStack) -> tuple[str, ...]:
@@ -114,7 +129,9 @@ def create_default_read_policies(scope: Construct, regions: Iterable[str] = ()) 
 def create_shared_read_policies(scope: Construct, stacks: Iterable[WatchedStack]) -> list[iam.ManagedPolicy]:
     """Create the default read policies for those stacks that use them; none if no stack does."""
     regions = {watched.region for watched in stacks if uses_default_read_policy(watched)}
-    return create_default_read_policies(scope, regions) if regions else []
+    if not regions:
+        return []
+    return create_default_read_policies(scope, regions)
 
 
 def abbreviate_actions(actions: Iterable[str]) -> set[str]:
@@ -137,12 +154,24 @@ def abbreviate_listings(actions: Iterable[str]) -> set[str]:
 
     Get actions often return data, so they never get a pattern with an open end.
     """
-    groups: defaultdict[str, list[str]] = defaultdict(list)
-    for action in actions:
-        service, _, name = action.partition(":")
-        verb = next((verb for verb in ("Describe", "List") if name.startswith(verb)), name)
-        groups[action if service in _SERVICES_WITH_DATA_LISTINGS else f"{service}:{verb}"].append(action)
-    return {f"{commonprefix(group)}*" if len(group) > 1 else group[0] for group in groups.values()}  # noqa: RUF071
+    abbreviated = set()
+    for group in group_by(actions, _get_listing_group).values():
+        if len(group) > 1:
+            abbreviated.add(f"{commonprefix(group)}*")  # noqa: RUF071
+        else:
+            abbreviated.add(group[0])
+    return abbreviated
+
+
+def _get_listing_group(action: str) -> str:
+    """Return `ec2:Describe` for `ec2:DescribeVpcs`. An action that gets no wildcard is its own group."""
+    service, _, name = action.partition(":")
+    if service in _SERVICES_WITH_DATA_LISTINGS:
+        return action
+    for verb in ("Describe", "List"):
+        if name.startswith(verb):
+            return f"{service}:{verb}"
+    return action
 
 
 def build_resource_read_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
@@ -178,6 +207,7 @@ def allow_configured_reads(
         yield _allow_directory_bucket_reads()
     if actions := extra - {S3_EXPRESS_SESSION}:
         yield _allow_reads("ReadWithExtraActions", actions, regions)
+
     if secrets := _list_secret_arns(grants, "secretsmanager"):
         completed = [arn + SECRET_SUFFIX for arn in secrets if not arn.endswith((SECRET_SUFFIX, "*"))]
         yield iam.PolicyStatement(
@@ -189,6 +219,7 @@ def allow_configured_reads(
         yield iam.PolicyStatement(
             sid="ReadNamedParameters", actions=[GET_PARAMETER, GET_PARAMETERS], resources=parameters
         )
+
     if keys := sorted({key for grant in grants for key in grant.secret_kms_key_arns}):
         yield iam.PolicyStatement(
             sid="DecryptThroughServices",
@@ -248,10 +279,14 @@ def _allow_own_parameters(watched: WatchedStack) -> Iterator[iam.PolicyStatement
 
 def suppress_secret_patterns(role: iam.Role, grants: Sequence[ReadGrants]) -> None:
     """Suppress the cdk-nag findings for the patterns in `secrets`."""
-    patterns = sorted({arn for grant in grants for arn in grant.secrets if "*" in arn})
+    patterns = [arn for arn in _list_configured_secrets(grants) if "*" in arn]
     completed = (arn + SECRET_SUFFIX for arn in patterns)
     suppress_wildcard_arns(role, "The pattern is configured in `secrets`.", *patterns, *completed)
 
 
 def _list_secret_arns(grants: Sequence[ReadGrants], service: str) -> list[str]:
-    return sorted({arn for grant in grants for arn in grant.secrets if arn.split(":")[2] == service})
+    return [arn for arn in _list_configured_secrets(grants) if arn.split(":")[2] == service]
+
+
+def _list_configured_secrets(grants: Sequence[ReadGrants]) -> list[str]:
+    return sorted({arn for grant in grants for arn in grant.secrets})

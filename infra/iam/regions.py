@@ -28,4 +28,6 @@ def get_global_regions(region: str) -> tuple[str, ...]:
 def build_region_condition(regions: Iterable[str]) -> dict[str, dict[str, list[str]]] | None:
     """Build a condition that limits requests to `regions`, or return None if there are none."""
     names = sorted(set(regions))
-    return {"StringEquals": {"aws:RequestedRegion": names}} if names else None
+    if not names:
+        return None
+    return {"StringEquals": {"aws:RequestedRegion": names}}

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
@@ -53,30 +54,53 @@ MAX_ARN_CHARS = 20_000
 _PLACEHOLDER_ACCOUNT = "000000000000"
 
 
+class _WriteGrant(NamedTuple):
+    """An IAM action, and the resources on which it is allowed."""
+
+    action: str
+    arns: tuple[str, ...]
+
+
 def build_write_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.PolicyStatement]:
     """Yield statements that allow updating the stacks' resource types in their regions."""
-    regions: defaultdict[tuple[str, tuple[str, ...]], set[str]] = defaultdict(set)
     replica_actions: set[str] = set()
     for watched in stacks:
-        types, known = get_resource_types(watched), _derive_arns_by_action(watched)
-        granted = list_revert_role_actions(get_configured_types(watched))
-        replica_actions.update(list_write_actions(MULTI_REGION_TYPES.intersection(types)))
-        for action in {*granted, *watched.extra_write_actions} - {PASS_ROLE}:
-            is_global = action.partition(":")[0] in GLOBAL_SERVICES
-            regions[action, tuple(known.get(action, (WILDCARD,)))].update(
-                get_global_regions(watched.region) if is_global else [watched.region]
-            )
+        replicated_types = MULTI_REGION_TYPES.intersection(get_resource_types(watched))
+        replica_actions.update(list_write_actions(replicated_types))
+
+    # Actions with the same resources and regions share a statement.
     groups: defaultdict[tuple[tuple[str, ...], frozenset[str]], list[str]] = defaultdict(list)
-    for (action, arns), names in sorted(regions.items()):
-        groups[arns, frozenset(() if action in replica_actions else names)].append(action)
+    for grant, stack_regions in sorted(_collect_regions_by_grant(stacks).items()):
+        if grant.action in replica_actions:
+            # A replica can be in any region, so the statement gets no region condition.
+            groups[grant.arns, frozenset()].append(grant.action)
+        else:
+            groups[grant.arns, frozenset(stack_regions)].append(grant.action)
+
     statements = [
-        iam.PolicyStatement(actions=actions, resources=list(arns), conditions=build_region_condition(names))
-        for (arns, names), actions in groups.items()
+        iam.PolicyStatement(actions=actions, resources=list(arns), conditions=build_region_condition(regions))
+        for (arns, regions), actions in groups.items()
     ]
-    statements += [
-        _allow_pass_role(watched) for watched in stacks if PASS_ROLE in watched.extra_write_actions
-    ]
+    for watched in stacks:
+        if PASS_ROLE in watched.extra_write_actions:
+            statements.append(_allow_pass_role(watched))
     yield from compact_statements(statements, "Revert")
+
+
+def _collect_regions_by_grant(stacks: Sequence[WatchedStack]) -> dict[_WriteGrant, set[str]]:
+    """Return the regions in which the stacks need each grant, except for `iam:PassRole`."""
+    regions: defaultdict[_WriteGrant, set[str]] = defaultdict(set)
+    for watched in stacks:
+        arns_by_action = _derive_arns_by_action(watched)
+        actions = {*list_revert_role_actions(get_configured_types(watched)), *watched.extra_write_actions}
+        for action in actions - {PASS_ROLE}:
+            grant = _WriteGrant(action, tuple(arns_by_action.get(action, [WILDCARD])))
+            service = action.partition(":")[0]
+            if service in GLOBAL_SERVICES:
+                regions[grant].update(get_global_regions(watched.region))
+            else:
+                regions[grant].add(watched.region)
+    return regions
 
 
 def grant_account_writes(
@@ -100,6 +124,7 @@ def grant_account_writes(
     policies = create_managed_policies(scope, "Revert", [writes], _ACCOUNT_JUSTIFICATION)
     for policy in policies:
         role.add_managed_policy(policy)
+
     if needs_state_access(tables):
         _grant_state_locks(role, bucket_arns)
     for statement in (
@@ -108,6 +133,7 @@ def grant_account_writes(
         deny_bucket_changes(bucket_arns, "DenyLockBucketChanges"),
     ):
         role.add_to_policy(statement)
+
     suppress_all_resources(role, _ACCOUNT_JUSTIFICATION | DECRYPT_JUSTIFICATION)
     if any(table.passes_any_role for table in tables):
         suppress_wildcard_arns(role, "The roles are unknown without pass_roles.", ANY_ROLE)
@@ -119,7 +145,10 @@ def needs_state_access(tables: Sequence[WatchedStack | ScheduledFleet]) -> bool:
 
     A member template can be built before any table allows reverts. Its role then serves both sources.
     """
-    kinds = {kind for table in tables if table.revert for kind in table.revert_kinds}
+    kinds: set[SourceKind] = set()
+    for table in tables:
+        if table.revert:
+            kinds.update(table.revert_kinds)
     return kinds != {SourceKind.CLOUDFORMATION}
 
 
@@ -149,15 +178,17 @@ def _build_extra_statements(tables: Sequence[StackTable]) -> Iterator[iam.Policy
     groups: defaultdict[tuple[str, str], list[StackTable]] = defaultdict(list)
     for table in tables:
         for action in table.extra_write_actions:
-            limits = json.dumps(_allow_pass_role(table).to_json()) if action == PASS_ROLE else ""
+            limits = ""
+            if action == PASS_ROLE:
+                limits = json.dumps(_allow_pass_role(table).to_json())
             groups[action, limits].append(table)
+
     for (action, _), group in groups.items():
         for operator, condition in _build_account_conditions(group):
-            statement = (
-                _allow_pass_role(group[0])
-                if action == PASS_ROLE
-                else iam.PolicyStatement(actions=[action], resources=[WILDCARD])
-            )
+            if action == PASS_ROLE:
+                statement = _allow_pass_role(group[0])
+            else:
+                statement = iam.PolicyStatement(actions=[action], resources=[WILDCARD])
             statement.add_condition(operator, condition)
             yield statement
 
@@ -165,8 +196,11 @@ def _build_extra_statements(tables: Sequence[StackTable]) -> Iterator[iam.Policy
 def _build_account_conditions(tables: Sequence[StackTable]) -> Iterator[tuple[str, dict[str, list[str]]]]:
     """Yield IAM conditions, one of which holds for a role in any account of the tables."""
     accounts = {arn.split(":")[4] for table in tables for arn in table.reader_role_arns}
-    if accounts := accounts | {cdk.Aws.ACCOUNT_ID for table in tables if not table.is_remote}:
+    if any(not table.is_remote for table in tables):
+        accounts.add(cdk.Aws.ACCOUNT_ID)
+    if accounts:
         yield "StringEquals", {"aws:PrincipalAccount": sorted(accounts)}
+
     fleets = [table for table in tables if isinstance(table, ScheduledFleet)]
     if paths := {f"{fleet.organization_id}/*{unit}/*" for fleet in fleets for unit in fleet.revert_units}:
         yield "ForAnyValue:StringLike", {"aws:PrincipalOrgPaths": sorted(paths)}
@@ -181,14 +215,14 @@ def describe_grants(table: StackTable) -> RevertGrants:
     )
     if not isinstance(table, WatchedStack):
         return grants
-    roles = read_state_file(Path(table.state_file)).roles if table.state_file else ()
-    records = _load_resources(table) if _derive_arns_by_action(table) else ()
-    return replace(
-        grants,
-        resource_types=get_configured_types(table),
-        resource_digests=tuple(digest_physical_id(record.physical_id) for record in records),
-        pass_roles=(*table.pass_roles, *roles),
-    )
+
+    if table.state_file:
+        roles = read_state_file(Path(table.state_file)).roles
+        grants = replace(grants, pass_roles=(*table.pass_roles, *roles))
+    if _derive_arns_by_action(table):
+        digests = tuple(digest_physical_id(record.physical_id) for record in _load_resources(table))
+        grants = replace(grants, resource_digests=digests)
+    return replace(grants, resource_types=get_configured_types(table))
 
 
 def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]:
@@ -199,42 +233,51 @@ def _derive_arns_by_action(watched: WatchedStack) -> Mapping[str, Sequence[str]]
     """
     if watched.state_file is None or not get_configured_types(watched):
         return {}
+
+    collected = _collect_resource_arns(watched)
+    arns_by_action = {action: sorted(arns) for action, arns in collected.items() if WILDCARD not in arns}
+
+    unscoped_actions = set(watched.extra_write_actions)
+    for name in get_resource_types(watched):
+        # The ARNs of added children are not in the state. Actions that also update the parent keep its ARN.
+        unscoped_actions |= set(list_removal_actions([name])) - set(list_write_actions([name]))
+    for action in unscoped_actions:
+        arns_by_action.pop(action, None)
+
+    all_arns = sorted({arn for arns in arns_by_action.values() for arn in arns})
+    if len(json.dumps(all_arns)) > MAX_ARN_CHARS:
+        return {}
+    return {action: [_localize_arn(arn) for arn in arns] for action, arns in arns_by_action.items()}
+
+
+def _collect_resource_arns(watched: WatchedStack) -> dict[str, set[str]]:
+    """Return the ARNs that each action needs, with `*` for those that do not follow from an identity."""
     scope = ArnScope(partition="aws", region=watched.region, account=_PLACEHOLDER_ACCOUNT)
     arns_by_action: defaultdict[str, set[str]] = defaultdict(set)
     for record in _load_resources(watched):
         identity = replace(record, properties=_get_path_property(record), observed=None)
-        granted, identity_grants = build_grants(record, scope), build_grants(identity, scope)
-        for action in list_write_actions([record.resource_type]):
+        full_grants = build_grants(record, scope)
+        identity_grants = build_grants(identity, scope)
+        write_actions = list_write_actions([record.resource_type])
+
+        for action in write_actions:
             arns = identity_grants.get(action, ())
-            arns_by_action[action] |= {*arns} if arns and arns == granted.get(action) else {WILDCARD}
-        for action in granted.keys() - {*list_write_actions([record.resource_type])}:
+            if arns and arns == full_grants.get(action):
+                arns_by_action[action].update(arns)
+            else:
+                arns_by_action[action].add(WILDCARD)
+        for action in full_grants.keys() - set(write_actions):
             arns_by_action[action].add(WILDCARD)
-    bounded = {action: sorted(arns) for action, arns in arns_by_action.items() if WILDCARD not in arns}
-    # The ARNs of added children are not in the state. Actions that also update the parent keep its ARN.
-    removals = (
-        action
-        for name in get_resource_types(watched)
-        for action in {*list_removal_actions([name])} - {*list_write_actions([name])}
-    )
-    for action in (*watched.extra_write_actions, *removals):
-        bounded.pop(action, None)
-    if len(json.dumps(sorted({arn for arns in bounded.values() for arn in arns}))) > MAX_ARN_CHARS:
-        return {}
-    return {action: [_localize_arn(arn) for arn in arns] for action, arns in bounded.items()}
+    return arns_by_action
 
 
 def list_wildcard_arns(stacks: Sequence[WatchedStack]) -> list[str]:
     """Return the derived ARNs that contain a wildcard, for cdk-nag suppression."""
-    known = (_derive_arns_by_action(watched) for watched in stacks)
-    return sorted(
-        {
-            arn
-            for arns_by_action in known
-            for arns in arns_by_action.values()
-            for arn in arns
-            if WILDCARD in arn
-        }
-    )
+    patterns: set[str] = set()
+    for watched in stacks:
+        for arns in _derive_arns_by_action(watched).values():
+            patterns.update(arn for arn in arns if WILDCARD in arn)
+    return sorted(patterns)
 
 
 def _load_resources(watched: WatchedStack) -> Iterator[ResourceState]:
@@ -246,7 +289,9 @@ def _load_resources(watched: WatchedStack) -> Iterator[ResourceState]:
 def _get_path_property(record: ResourceState) -> dict[str, str]:
     """Keep only `Path`, which is part of IAM ARNs."""
     path = record.properties.get("Path")
-    return {"Path": path} if isinstance(path, str) else {}
+    if not isinstance(path, str):
+        return {}
+    return {"Path": path}
 
 
 def _localize_arn(arn: str) -> str:
@@ -258,9 +303,15 @@ def _localize_arn(arn: str) -> str:
 
 def _allow_pass_role(table: StackTable) -> iam.PolicyStatement:
     grants = describe_grants(table)
-    roles = [role if ":" in role else ANY_ROLE.removesuffix("*") + role for role in grants.pass_roles]
+    roles = [_to_role_arn(role) for role in grants.pass_roles]
     return iam.PolicyStatement(
         actions=[PASS_ROLE],
         resources=roles or [ANY_ROLE],
         conditions={"StringEquals": {"iam:PassedToService": list(grants.service_principals)}},
     )
+
+
+def _to_role_arn(name_or_arn: str) -> str:
+    if ":" in name_or_arn:
+        return name_or_arn
+    return ANY_ROLE.removesuffix("*") + name_or_arn

@@ -1,4 +1,4 @@
-"""Least-privilege IAM statements for scanner roles."""
+"""Least-privilege IAM statements for scanner roles, and the names and ARNs of what scanners use."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ ATTRIBUTION_JUSTIFICATION = {
 
 def get_stack_id(watched: WatchedStack) -> StackId:
     """Return the id of a watched stack, using a CDK token for the deployment's own account."""
-    return StackId.from_ref(watched.ref, watched.identity[0] or cdk.Aws.ACCOUNT_ID)
+    return StackId.from_ref(watched.ref, watched.identity.account or cdk.Aws.ACCOUNT_ID)
 
 
 def build_scanner_statements(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
@@ -86,13 +86,15 @@ def build_output_statements(
     """
     stack = get_stack_id(watched)
     running = f"{outputs.reports}/{build_lease_key(stack)}"
-    names = [f"{outputs.reports}/{build_resource_index_key(stack)}"] if watched.watch_events else []
     yield _allow("WriteReports", ["s3:PutObject"], list(get_report_arns(watched, outputs)))
     history_arns = [
         f"{outputs.reports}/{key(stack)}"
         for key in (build_latest_key, build_history_key, build_snapshot_key, build_snapshot_backup_key)
     ]
-    yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], [*history_arns, *names])
+    if watched.watch_events:
+        history_arns.append(f"{outputs.reports}/{build_resource_index_key(stack)}")
+    yield _allow("UpdateHistoryAndSnapshot", ["s3:GetObject", "s3:PutObject"], history_arns)
+
     records = (
         f"{outputs.reports}/{build_rule_record_key(uri)}" for uri in _list_rule_files(watched, outputs)
     )
@@ -103,9 +105,11 @@ def build_output_statements(
     if watched.role_arn:
         account_status_arn = f"{outputs.reports}/{build_account_key(watched.role_arn)}"
         yield _allow("UpdateAccountStatus", ["s3:GetObject", "s3:PutObject"], [account_status_arn])
-    yield _allow(
-        "PublishAlerts", [*ALERT_ACTIONS], [*outputs.topics, *([outputs.chat] if watched.chat else [])]
-    )
+
+    topics = list(outputs.topics)
+    if watched.chat:
+        topics.append(outputs.chat)
+    yield _allow("PublishAlerts", [*ALERT_ACTIONS], topics)
     if watched.security_hub and not watched.role_arn:
         yield _allow(
             "ImportSecurityHubFindings",
@@ -128,19 +132,23 @@ def get_security_hub_product_arn(region: str) -> str:
 def get_event_bus_arn(bus: str) -> str:
     """Return the ARN for an event bus name. An ARN is returned unchanged."""
     region_account = f"{cdk.Aws.REGION}:{cdk.Aws.ACCOUNT_ID}"
-    return (
-        bus if bus.startswith("arn:") else f"arn:{cdk.Aws.PARTITION}:events:{region_account}:event-bus/{bus}"
-    )
+    if bus.startswith("arn:"):
+        return bus
+    return f"arn:{cdk.Aws.PARTITION}:events:{region_account}:event-bus/{bus}"
 
 
 def build_owner_topic_environment(defaults: DeploymentDefaults) -> dict[str, str]:
     """Return the environment variable with the owner topic prefix; empty if there are no owners."""
-    return {"OWNER_TOPICS": get_owner_topic_prefix(defaults.deployment)} if defaults.alert_owners else {}
+    if not defaults.alert_owners:
+        return {}
+    return {"OWNER_TOPICS": get_owner_topic_prefix(defaults.deployment)}
 
 
 def get_owner_topic_arns(defaults: DeploymentDefaults) -> list[str]:
     """Return a list with the ARN pattern of the owner topics; empty if there are no owners."""
-    return [_get_topic_arn(f"{prefix}*") for prefix in build_owner_topic_environment(defaults).values()]
+    if not defaults.alert_owners:
+        return []
+    return [_get_topic_arn(f"{get_owner_topic_prefix(defaults.deployment)}*")]
 
 
 def get_chat_topic_arn(defaults: DeploymentDefaults) -> str:
@@ -230,7 +238,7 @@ def get_nested_stack_arns(watched: WatchedStack, arns: Iterable[str]) -> list[st
 
 def get_state_arns(watched: WatchedStack) -> list[str]:
     """Return the S3 ARN patterns of all state files and locks, and of Driftwarden's own files."""
-    bucket = _get_state_bucket_arn(watched)
+    bucket = get_state_bucket_arn(watched)
     return [
         f"{bucket}/{watched.state_prefix}/{key}" for key in ("*/state.json", "*/lock.json", "_driftwarden/*")
     ]
@@ -238,9 +246,7 @@ def get_state_arns(watched: WatchedStack) -> list[str]:
 
 def get_state_bucket_name(watched: WatchedStack) -> str:
     """Return the stack's state bucket, which is always in the stack's own account."""
-    if watched.role_arn:
-        return watched.state_bucket or f"cdkd-state-{get_stack_id(watched).account}"
-    return watched.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
+    return watched.state_bucket or f"cdkd-state-{get_stack_id(watched).account}"
 
 
 def _list_rule_files(watched: WatchedStack, outputs: ScannerOutputArns) -> Iterator[str]:
@@ -249,12 +255,13 @@ def _list_rule_files(watched: WatchedStack, outputs: ScannerOutputArns) -> Itera
         yield f"s3://{get_state_bucket_name(watched)}/{StateKeys(watched.state_prefix).ignore_rules}"
 
 
-def _get_state_bucket_arn(watched: WatchedStack) -> str:
+def get_state_bucket_arn(watched: WatchedStack) -> str:
+    """Return the ARN of the stack's state bucket."""
     return f"arn:{cdk.Aws.PARTITION}:s3:::{get_state_bucket_name(watched)}"
 
 
 def _allow_state_reads(watched: WatchedStack) -> Iterator[iam.PolicyStatement]:
-    bucket = _get_state_bucket_arn(watched)
+    bucket = get_state_bucket_arn(watched)
     yield _allow(
         "ListStateBucket", ["s3:GetBucketLocation", "s3:ListBucket", "s3:ListBucketVersions"], [bucket]
     )

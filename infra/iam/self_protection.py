@@ -21,14 +21,14 @@ from .organization import FORWARDING_RULE
 from .reads import READ_POLICY_NAME
 
 _OWN_ARN_PATTERNS = (
-    "lambda:{here}:function:{generated}",
-    "lambda:{here}:layer:{name}*",
-    "sqs:{here}:{generated}",
-    "events:{here}:rule/{generated}",
-    "events:{here}:event-bus/{generated}",
+    "lambda:{region_account}:function:{generated}",
+    "lambda:{region_account}:layer:{name}*",
+    "sqs:{region_account}:{generated}",
+    "events:{region_account}:rule/{generated}",
+    "events:{region_account}:event-bus/{generated}",
     "iam::{account}:policy/{generated}",
-    "scheduler:{here}:schedule/*/{generated}",
-    "cloudwatch:{here}:alarm:{generated}",
+    "scheduler:{region_account}:schedule/*/{generated}",
+    "cloudwatch:{region_account}:alarm:{generated}",
     "cloudwatch::{account}:dashboard/{name}*",
 )
 """Generated resource names start with the stack name, which starts with the deployment name."""
@@ -55,23 +55,29 @@ def deny_own_resources(protected: ProtectedResources) -> Iterator[iam.PolicyStat
     yield _deny(
         "DenyOwnStacks",
         protected,
-        ["cloudformation:{here}:stack/{name}/*", "cloudformation:{here}:stack/{name}-*/*"],
+        [
+            "cloudformation:{region_account}:stack/{name}/*",
+            "cloudformation:{region_account}:stack/{name}-*/*",
+        ],
         not_actions=[*STACK_READ_ACTIONS],
     )
-    yield _deny("DenyOwnTopics", protected, ["sns:{here}:{generated}"], not_actions=["sns:Publish"])
+    yield _deny("DenyOwnTopics", protected, ["sns:{region_account}:{generated}"], not_actions=["sns:Publish"])
     yield _deny(
         "DenyOwnRoles", protected, ["iam::{account}:role/{generated}"], not_actions=["sts:AssumeRole"]
     )
     yield _deny(
         "DenyOwnLogs",
         protected,
-        ["logs:{here}:log-group:{generated}", "logs:{here}:log-group:/aws/vendedlogs/states/{compact}"],
+        [
+            "logs:{region_account}:log-group:{generated}",
+            "logs:{region_account}:log-group:/aws/vendedlogs/states/{compact}",
+        ],
         not_actions=["logs:CreateLogStream", "logs:PutLogEvents"],
     )
     yield _deny(
         "DenyOwnStateMachines",
         protected,
-        ["states:{here}:stateMachine:{name}-*", "states:{here}:execution:{name}-*:*"],
+        ["states:{region_account}:stateMachine:{name}-*", "states:{region_account}:execution:{name}-*:*"],
         not_actions=["states:DescribeExecution", "states:GetExecutionHistory"],
     )
     yield iam.PolicyStatement(
@@ -180,7 +186,8 @@ def _deny(
         "compact": build_name_pattern(protected.name.replace("-", "")),
     }
     arns = [
-        f"arn:{cdk.Aws.PARTITION}:" + pattern.format(here=region_account, account=cdk.Aws.ACCOUNT_ID, **names)
+        f"arn:{cdk.Aws.PARTITION}:"
+        + pattern.format(region_account=region_account, account=cdk.Aws.ACCOUNT_ID, **names)
         for pattern in resources
     ]
     return iam.PolicyStatement(

@@ -92,7 +92,8 @@ def _merge_statements(
     """Group resources by (actions, conditions)."""
     by_resource: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
     for statement in statements:
-        conditions, actions = json.dumps(statement.conditions, sort_keys=True), statement.actions
+        conditions = json.dumps(statement.conditions, sort_keys=True)
+        actions = statement.actions
         for resource in statement.resources:
             by_resource[resource, conditions].update(actions)
     by_actions: defaultdict[tuple[frozenset[str], str], set[str]] = defaultdict(set)
@@ -108,7 +109,8 @@ def _split_by_length(values: list[str], budget: int) -> Iterator[list[str]]:
         size = len(f'"{value}",')
         if chunk and used + size > budget:
             yield chunk
-            chunk, used = [], 0
+            chunk = []
+            used = 0
         chunk.append(value)
         used += size
     yield chunk

@@ -28,7 +28,8 @@ class ForwardingStack(StandaloneTemplate):
             defaults=defaults,
             description="Driftwarden: forwards change events to the hub account",
         )
-        region, bus = self.add_hub_region_parameter(), get_changes_queue_name(defaults)
+        region = self.add_hub_region_parameter()
+        bus = get_changes_queue_name(defaults)
         bus_arn = f"arn:{cdk.Aws.PARTITION}:events:{region}:{self._hub}:event-bus/{bus}"
         statement = iam.PolicyStatement(actions=["events:PutEvents"], resources=[bus_arn])
         role = iam.Role(

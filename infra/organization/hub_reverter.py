@@ -23,7 +23,8 @@ HUB_REVERTS_PARAMETER: Final = "HubReverts"
 
 def add_hub_reverter(stack: cdk.Stack, config: DeploymentConfig, resources: DeploymentResources) -> None:
     """Add the role, and the parameter that enables it. Unlike the stack set's, it cannot change the gate."""
-    defaults, scope = config.defaults, Construct(stack, "HubReverter")
+    defaults = config.defaults
+    scope = Construct(stack, "HubReverter")
     external_id = {"sts:ExternalId": defaults.external_id}
     role = iam.Role(
         scope,

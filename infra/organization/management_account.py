@@ -14,6 +14,7 @@ from typing import Any, Final, cast
 
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
+from constructs import Construct
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.deployment import MEMBER_STACK, ORGANIZATION_STACK
@@ -64,16 +65,20 @@ class OrganizationStack(RoleTemplate):
             "sts:ExternalId": config.defaults.external_id,
         }
         self._create_organization_role()
-        targets, hub = list_stack_set_targets(config), {"HubAccountId": self._hub}
+
+        targets = list_stack_set_targets(config)
+        hub = {"HubAccountId": self._hub}
         trust = hub | {"OrganizationId": organization}
         imports = any(fleet.security_hub for fleet in config.fleets if fleet.organization_id)
         principals = self._add_cli_principals_parameter()
         self._create_own_reader(principals, targets.readers, imports=imports)
+
+        import_findings = "yes" if imports else "no"
         self._create_stack_set(
             "Reader",
             add_member_template(app, config, "reader"),
             targets.readers,
-            trust | {"ImportFindings": "yes" if imports else "no", "CliPrincipalArns": principals},
+            trust | {"ImportFindings": import_findings, "CliPrincipalArns": principals},
         )
         if targets.reverters:
             reverter = add_member_template(app, config, "reverter")
@@ -96,7 +101,9 @@ class OrganizationStack(RoleTemplate):
     def _create_own_reader(self, principals: str, parents: list[str], *, imports: bool) -> None:
         """Create the reader role of the management account, which stack sets skip."""
         role, policies = self._create_reader(DEFAULT_STATE_BUCKETS, principals)
-        constructs = [role, *policies, *([grant_security_hub_import(self, role)] if imports else [])]
+        constructs: list[Construct] = [role, *policies]
+        if imports:
+            constructs.append(grant_security_hub_import(self, role))
         if not is_whole_organization(parents):
             description = "Whether the management account is in one of the scanned units."
             apply_condition(self._add_opt_in_condition("ScanManagementAccount", description), *constructs)
@@ -112,7 +119,14 @@ class OrganizationStack(RoleTemplate):
         """Deploy to the comma-separated `regions`, or else to the hub's only, because IAM is global."""
         path = Path(cast("cdk.Stage", cdk.Stage.of(template)).synth().directory, template.template_file)
         body, actions = fit_template_body(json.loads(path.read_text(encoding="utf-8")))
-        units = [self._root_id] if is_whole_organization(parents) else parents
+
+        units = parents
+        if is_whole_organization(parents):
+            units = [self._root_id]
+        target_regions = [self._region]
+        if regions:
+            target_regions = cdk.Fn.split(",", regions)
+
         stack_set = f"{MEMBER_STACK}-{name.lower()}"
         cdk.CfnStackSet(
             self,
@@ -136,7 +150,7 @@ class OrganizationStack(RoleTemplate):
                     deployment_targets=cdk.CfnStackSet.DeploymentTargetsProperty(
                         organizational_unit_ids=units
                     ),
-                    regions=cdk.Fn.split(",", regions) if regions else [self._region],
+                    regions=target_regions,
                 )
             ],
             tags=[cdk.CfnTag(key=key, value=value) for key, value in self.tags.tag_values().items()],
@@ -166,25 +180,37 @@ def fit_template_body(template: dict[str, Any]) -> tuple[str, dict[str, str]]:
     Raises:
         ConfigurationError: The rest of the template is too large.
     """
-    statements = [
-        statement
-        for resource in template["Resources"].values()
-        if resource["Type"] == "AWS::IAM::ManagedPolicy"
-        for statement in resource["Properties"]["PolicyDocument"]["Statement"]
-        if isinstance(statement.get("Action"), list)
-    ]
+    statements = _list_statements_with_action_lists(template)
     statements.sort(key=lambda statement: len(statement["Action"]))
     values: dict[str, str] = {}
-    while len(body := json.dumps(template, separators=(",", ":"))) > MAX_BODY_BYTES:
+    while len(_to_compact_json(template)) > MAX_BODY_BYTES:
         if not statements:
             raise ConfigurationError(
                 f"The template of a stack set exceeds {MAX_BODY_BYTES} bytes. List fewer secrets, keys, "
                 "buckets or pass_roles for other accounts, or use patterns."
             )
-        statement = statements.pop()
-        parts = textwrap.wrap(" ".join(statement["Action"]), MAX_PARAMETER_BYTES, break_on_hyphens=False)
-        added = {f"Actions{n}": part.replace(" ", ",") for n, part in enumerate(parts, len(values) + 1)}
+        longest = statements.pop()
+        added = _split_into_parameters(longest["Action"], first_number=len(values) + 1)
         template["Parameters"] |= {name: {"Type": "String"} for name in added}
-        statement["Action"] = {"Fn::Split": [",", {"Fn::Join": [",", [{"Ref": name} for name in added]]}]}
+        references = [{"Ref": name} for name in added]
+        longest["Action"] = {"Fn::Split": [",", {"Fn::Join": [",", references]}]}
         values |= added
-    return body, values
+    return _to_compact_json(template), values
+
+
+def _list_statements_with_action_lists(template: dict[str, Any]) -> list[dict[str, Any]]:
+    statements = []
+    for resource in template["Resources"].values():
+        if resource["Type"] == "AWS::IAM::ManagedPolicy":
+            statements.extend(resource["Properties"]["PolicyDocument"]["Statement"])
+    return [statement for statement in statements if isinstance(statement.get("Action"), list)]
+
+
+def _split_into_parameters(actions: list[str], first_number: int) -> dict[str, str]:
+    """Return values that each fit a parameter, such as `{"Actions1": "ec2:Describe*,iam:List*"}`."""
+    lines = textwrap.wrap(" ".join(actions), MAX_PARAMETER_BYTES, break_on_hyphens=False)
+    return {f"Actions{number}": line.replace(" ", ",") for number, line in enumerate(lines, first_number)}
+
+
+def _to_compact_json(template: dict[str, Any]) -> str:
+    return json.dumps(template, separators=(",", ":"))

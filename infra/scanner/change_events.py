@@ -75,13 +75,13 @@ class ChangeEventPipeline(Construct):
 
     def add_fleets(self, fleets: Sequence[ScheduledFleet]) -> None:
         """Route events to the stacks of these fleets, and accept the events of those that forward them."""
-        names, queue = [fleet.name for fleet in fleets], get_scan_queue_name(self._shared.defaults)
+        names = [fleet.name for fleet in fleets]
+        queue = get_scan_queue_name(self._shared.defaults)
         self.watcher.function.add_environment("WATCHED_FLEETS", json.dumps(names))
         self.watcher.function.add_environment("SCAN_QUEUE", queue)
-        bucket, keys = (
-            self._shared.reports.bucket_arn,
-            [build_fleet_key(name, "inventory.json") for name in names],
-        )
+
+        bucket = self._shared.reports.bucket_arn
+        keys = [build_fleet_key(name, "inventory.json") for name in names]
         for statement in (
             iam.PolicyStatement(
                 sid="ReadInventories", actions=["s3:GetObject"], resources=[f"{bucket}/{key}" for key in keys]
@@ -101,22 +101,25 @@ class ChangeEventPipeline(Construct):
         """Create the bus for forwarded events, so that no other account needs access to the default bus."""
         roles = [role for table in (*self._stacks, *fleets) for role in table.reader_role_arns]
         accounts = sorted({role.split(":")[4] for role in roles})
-        senders: dict[str, object] = (
-            {"Accounts": {"StringEquals": {"aws:PrincipalAccount": accounts}}} if accounts else {}
-        )
+        conditions_by_sid: dict[str, object] = {}
+        if accounts:
+            conditions_by_sid["Accounts"] = {"StringEquals": {"aws:PrincipalAccount": accounts}}
         for organization_id in {fleet.organization_id for fleet in fleets} - {None}:
-            senders["Organization"] = {
+            conditions_by_sid["Organization"] = {
                 "StringEquals": {"aws:PrincipalOrgID": organization_id},
                 "ArnLike": {"aws:PrincipalArn": get_member_role_arn(f"{FORWARDER_ROLE_PREFIX}*")},
             }
+
         name = get_changes_queue_name(self._shared.defaults)
         allow = {"Effect": "Allow", "Action": "events:PutEvents", "Resource": get_event_bus_arn(name)}
         # PutTargets in another region can check the bus policy even within one account
         # (ministryofjustice/modernisation-platform-environments, pull request 19002).
-        statements = [
-            {"Sid": "OwnRegions", **allow, "Principal": {"AWS": iam.AccountRootPrincipal().arn}},
-            *({"Sid": sid, **allow, "Principal": "*", "Condition": when} for sid, when in senders.items()),
+        statements: list[dict[str, object]] = [
+            {"Sid": "OwnRegions", **allow, "Principal": {"AWS": iam.AccountRootPrincipal().arn}}
         ]
+        for sid, condition in conditions_by_sid.items():
+            statements.append({"Sid": sid, **allow, "Principal": "*", "Condition": condition})
+
         policy = {"Version": "2012-10-17", "Statement": statements}
         bus = events.CfnEventBus(self, "Bus", name=name, policy=policy)
         return events.EventBus.from_event_bus_name(self, "ImportedBus", bus.ref)

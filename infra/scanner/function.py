@@ -133,13 +133,15 @@ class ScannerFunction(Construct):
 
     def _build_environment(self, shared: FunctionResources) -> dict[str, str]:
         defaults = shared.defaults
-        role = {
-            EXTERNAL_ID_ENV_VAR: defaults.external_id,
-            EXTRA_READ_ACTIONS_ENV_VAR: " ".join(self.watched.extra_read_actions),
-        }
+        optional = {}
+        if self.watched.role_arn:
+            optional[EXTERNAL_ID_ENV_VAR] = defaults.external_id
+            optional[EXTRA_READ_ACTIONS_ENV_VAR] = " ".join(self.watched.extra_read_actions)
+        if defaults.heartbeat_url:
+            optional["HEARTBEAT_URL"] = defaults.heartbeat_url
+
         return {
-            **(role if self.watched.role_arn else {}),
-            **({"HEARTBEAT_URL": defaults.heartbeat_url} if defaults.heartbeat_url else {}),
+            **optional,
             **build_owner_topic_environment(defaults),
             "DEPLOYMENT": defaults.deployment,
             INSTALLATION_ENV_VAR: find_installation(self),
@@ -192,14 +194,13 @@ class ScannerFunction(Construct):
         )
 
     def _suppress_nag_findings(self, shared: FunctionResources) -> None:
-        has_inline_reads = not self.watched.role_arn
-        uses_cloudtrail = self.watched.attribution and not self.watched.role_arn
-        suppress_all_resources(
-            self._role,
-            (READ_JUSTIFICATIONS if has_inline_reads else {})
-            | (ATTRIBUTION_JUSTIFICATION if uses_cloudtrail else {})
-            | XRAY_JUSTIFICATION,
-        )
+        reasons: dict[str, str] = {}
+        if not self.watched.role_arn:
+            reasons |= READ_JUSTIFICATIONS
+            if self.watched.attribution:
+                reasons |= ATTRIBUTION_JUSTIFICATION
+        suppress_all_resources(self._role, reasons | XRAY_JUSTIFICATION)
+
         suppress_wildcard_arns(
             self._role,
             "Report keys contain a timestamp; the pattern covers only this stack's reports.",

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import aws_cdk as cdk
 from aws_cdk import aws_cloudwatch as cloudwatch
@@ -17,7 +19,8 @@ from ..shared.context import METRICS_NAMESPACE
 from .function import ScannerFunction, create_scan_count_metric
 from .schedule import compute_scan_interval
 
-MINUTES_PER_HOUR, MINUTES_PER_DAY = 60, 24 * 60
+MINUTES_PER_HOUR = 60
+MINUTES_PER_DAY = 24 * 60
 MAX_MONITORED_INTERVAL = 6 * MINUTES_PER_DAY
 """CloudWatch evaluates at most seven days, so longer intervals get no missed-scan alarm."""
 
@@ -27,7 +30,16 @@ DASHBOARD_METRICS = {
     "NotCompared": "Resources that could not be compared",
     "ScanSeconds": "Scan duration (seconds)",
 }
-NOT_BREACHING, MISSING = cloudwatch.TreatMissingData.NOT_BREACHING, cloudwatch.TreatMissingData.MISSING
+NOT_BREACHING = cloudwatch.TreatMissingData.NOT_BREACHING
+MISSING = cloudwatch.TreatMissingData.MISSING
+_DIMENSIONS_BY_METRICS_MODE = {"stack": "account,region,stack", "deployment": "account,region"}
+
+
+class EvaluationPeriods(NamedTuple):
+    """How far an alarm looks back: a number of `periods` of `minutes` each."""
+
+    minutes: int
+    periods: int
 
 
 class ScannerAlarms(Construct):
@@ -53,7 +65,7 @@ class ScannerAlarms(Construct):
         evaluation = compute_evaluation_periods(compute_scan_interval(scanner.watched))
         if evaluation:
             create_missed_scan_alarm(
-                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location} ", topic
+                self, "Silent", scanner.scan_count_metric, evaluation, f"of {location}", topic
             )
 
 
@@ -106,23 +118,28 @@ class DeploymentMonitoring(Construct):
         for (account, region), interval in intervals.items():
             evaluation = compute_evaluation_periods(interval)
             if evaluation:
-                name = f"Silent{'Here' if cdk.Token.is_unresolved(account) else account}-{region}"
+                if cdk.Token.is_unresolved(account):
+                    name = f"SilentHere-{region}"
+                else:
+                    name = f"Silent{account}-{region}"
                 create_missed_scan_alarm(
                     self,
                     name,
                     create_scan_count_metric(account=account, region=region),
                     evaluation,
-                    f"in {region} ",
+                    f"in {region}",
                     topic,
                 )
 
     def _create_dashboard(self, defaults: DeploymentDefaults, failures: sqs.IQueue) -> None:
         """Create the dashboard from search expressions, because a graph can list only 500 metrics."""
         dashboard = cloudwatch.Dashboard(self, "Dashboard", default_interval=cdk.Duration.days(7))
-        dimensions = {"stack": "account,region,stack", "deployment": "account,region"}.get(defaults.metrics)
-        for name, title in DASHBOARD_METRICS.items() if dimensions else ():
-            query = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
-            dashboard.add_widgets(create_graph(title, 24, create_search_expression(query, "Maximum", 3600)))
+        if dimensions := _DIMENSIONS_BY_METRICS_MODE.get(defaults.metrics):
+            for name, title in DASHBOARD_METRICS.items():
+                query = f'{{{METRICS_NAMESPACE},{dimensions}}} MetricName="{name}"'
+                metric = create_search_expression(query, "Maximum", 3600)
+                dashboard.add_widgets(create_graph(title, 24, metric))
+
         # Without quotes, a search term also matches a part of a name.
         functions = f'{{AWS/Lambda,FunctionName}} MetricName="Errors" FunctionName={cdk.Aws.STACK_NAME}'
         queue_depth = failures.metric_approximate_number_of_messages_visible()
@@ -132,7 +149,7 @@ class DeploymentMonitoring(Construct):
         )
 
 
-def compute_evaluation_periods(interval: int) -> tuple[int, int] | None:
+def compute_evaluation_periods(interval: int) -> EvaluationPeriods | None:
     """Choose the evaluation periods of a missed-scan alarm, covering two scan intervals.
 
     Periods are short because CloudWatch looks back extra periods before it treats data as missing (User
@@ -140,20 +157,24 @@ def compute_evaluation_periods(interval: int) -> tuple[int, int] | None:
     is at least an hour.
 
     Returns:
-        (period in minutes, number of periods), or None if `interval` minutes is too long to monitor.
+        The periods, or None if `interval` minutes is too long to monitor.
     """
     if interval > MAX_MONITORED_INTERVAL:
         return None
     period = min(max(interval // 2, 1), MINUTES_PER_DAY)
-    max_periods = (7 * MINUTES_PER_DAY if period >= MINUTES_PER_HOUR else MINUTES_PER_DAY) // period
-    return period, min(-(-2 * interval // period), max_periods)
+    if period >= MINUTES_PER_HOUR:
+        max_minutes = 7 * MINUTES_PER_DAY
+    else:
+        max_minutes = MINUTES_PER_DAY
+    needed_periods = math.ceil(2 * interval / period)
+    return EvaluationPeriods(minutes=period, periods=min(needed_periods, max_minutes // period))
 
 
 def create_missed_scan_alarm(
     scope: Construct,
     name: str,
     metric: cloudwatch.Metric,
-    evaluation: tuple[int, int],
+    evaluation: EvaluationPeriods,
     subject: str,
     topic: sns.ITopic,
 ) -> None:
@@ -167,18 +188,17 @@ def create_missed_scan_alarm(
         name: Construct id.
         metric: A metric that each finished scan emits.
         evaluation: The period in minutes and the number of periods.
-        subject: Text after "No scan " in the description; empty or ending in a space.
+        subject: Completes "No scan ... finished", for example "of fleet shops".
         topic: The topic to notify.
     """
-    period, periods = evaluation
     new_alarm = create_alarm(
         scope,
         name,
-        metric=metric.with_(period=cdk.Duration.minutes(period)),
-        description=f"No scan {subject}finished within two schedule intervals. Is its schedule enabled?",
+        metric=metric.with_(period=cdk.Duration.minutes(evaluation.minutes)),
+        description=f"No scan {subject} finished within two schedule intervals. Is its schedule enabled?",
         topic=topic,
         comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
-        periods=periods,
+        periods=evaluation.periods,
         missing=MISSING,
     )
     new_alarm.add_insufficient_data_action(actions.SnsAction(topic))

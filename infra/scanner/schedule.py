@@ -133,7 +133,10 @@ def create_schedule(
         event: The target's input, to which `scheduledTime` is added.
         role: Execution role. The caller must allow it to invoke the target.
     """
-    window = compute_window_minutes(settings)
+    time_window = None
+    if minutes := compute_window_minutes(settings):
+        time_window = scheduler.TimeWindow.flexible(cdk.Duration.minutes(minutes))
+
     logical_id = allocate_logical_id(scope, construct_id)
     schedule = scheduler.Schedule(
         scope,
@@ -142,7 +145,7 @@ def create_schedule(
         schedule=scheduler.ScheduleExpression.expression(
             settings.schedule, cdk.TimeZone.of(settings.timezone)
         ),
-        time_window=scheduler.TimeWindow.flexible(cdk.Duration.minutes(window)) if window else None,
+        time_window=time_window,
         target=create_target(
             # The CDK's own grant would also cover every version and alias of a function.
             role=role.without_policy_updates(),
@@ -161,10 +164,15 @@ def create_schedule(
 
 def compute_window_minutes(settings: WatchedStack | ScheduledFleet) -> int:
     """Return the flexible time window in minutes. Scans that are spread out compete less for API quotas."""
-    schedule = settings.schedule
-    percentage = _STACK_WINDOW_PERCENTAGE if isinstance(settings, WatchedStack) else _FLEET_WINDOW_PERCENTAGE
-    limit = _CRON_WINDOW_MINUTES if schedule.startswith("cron") else MAX_WINDOW_MINUTES
-    return min(limit, min(compute_intervals(schedule)) * percentage // 100)
+    shortest_interval = min(compute_intervals(settings.schedule))
+    if isinstance(settings, WatchedStack):
+        window = shortest_interval * _STACK_WINDOW_PERCENTAGE // 100
+    else:
+        window = shortest_interval * _FLEET_WINDOW_PERCENTAGE // 100
+
+    if settings.schedule.startswith("cron"):
+        return min(window, _CRON_WINDOW_MINUTES)
+    return min(window, MAX_WINDOW_MINUTES)
 
 
 def compute_scan_interval(settings: WatchedStack | ScheduledFleet) -> int:

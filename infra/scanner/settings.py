@@ -40,6 +40,7 @@ def add_stack_settings(
         state_prefix=watched.state_prefix,
         owner=watched.owner,
     )
+    # The keys are the names of fleets, and a listed stack is in none.
     _add(function, {"": settings})
 
 
@@ -54,6 +55,11 @@ def add_fleet_settings(
 def _build_settings(
     table: WatchedStack | ScheduledFleet, defaults: DeploymentDefaults, **fields: Any
 ) -> ScannerSettings:
+    if table.watch_events:
+        fields["changes_queue"] = get_changes_queue_name(defaults)
+    if table.chat:
+        fields["chat_topic_arn"] = get_chat_topic_arn(defaults)
+
     # Not validated, because the values of the single template are tokens.
     return ScannerSettings.model_construct(
         owner_tag=defaults.owner_tag,
@@ -62,10 +68,8 @@ def _build_settings(
         has_gate=table.revert,
         revert_sources=list(table.revert_kinds),
         attribution=table.attribution,
-        changes_queue=get_changes_queue_name(defaults) if table.watch_events else None,
         security_hub=table.security_hub,
         event_bus=table.event_bus,
-        chat_topic_arn=get_chat_topic_arn(defaults) if table.chat else None,
         urgent_topic_arn=get_urgent_topic_arn(defaults),
         **fields,
     )

@@ -13,7 +13,9 @@ LAMBDA_SERVICE_ERRORS = [
     "Lambda.SdkClientException",
     "Lambda.TooManyRequestsException",
 ]
-CRASH_ERRORS = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError", "States.TaskFailed"]
+RUNTIME_ERRORS = ["Lambda.Unknown", "Sandbox.Timedout", "Runtime.ExitError"]
+"""The function timed out, or its process ended."""
+CRASH_ERRORS = [*RUNTIME_ERRORS, "States.TaskFailed"]
 """`States.TaskFailed` matches any task failure, so list these after more specific errors."""
 EXECUTION_EXISTS_ERRORS = ["StepFunctions.ExecutionAlreadyExistsException", "ExecutionAlreadyExists"]
 
@@ -68,7 +70,7 @@ def build_choice(variable: str, condition: State, next_state: str, default_state
     }
 
 
-def build_retrier(errors: list[str], seconds: int, attempts: int, *, backoff: float = 2) -> State:
+def build_retrier(errors: list[str], *, seconds: int, attempts: int, backoff: float = 2) -> State:
     """Build a `Retry` entry. Step Functions uses the first entry that matches an error.
 
     Args:

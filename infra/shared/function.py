@@ -99,13 +99,18 @@ def create_log_group(
         prefix: Start of the log group's name. If empty, the name is generated at deployment.
     """
     unique_name = cdk.Names.unique_resource_name(scope, max_length=60)
-    if cdk.Token.is_unresolved(stack_name := cdk.Stack.of(scope).stack_name):
+    stack_name = cdk.Stack.of(scope).stack_name
+    if cdk.Token.is_unresolved(stack_name):
         # The unique name starts with the stack name only if that is known at synthesis.
         unique_name = f"{stack_name}-{unique_name}"
+
+    log_group_name = None
+    if prefix:
+        log_group_name = f"{prefix}{unique_name}-{name}"
     return logs.LogGroup(
         scope,
         name,
-        log_group_name=f"{prefix}{unique_name}-{name}" if prefix else None,
+        log_group_name=log_group_name,
         retention=LOG_RETENTION_BY_DAYS[shared.defaults.log_retention_days],
         encryption_key=shared.key,
         removal_policy=cdk.RemovalPolicy.DESTROY,

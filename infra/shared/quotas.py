@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
@@ -41,83 +42,104 @@ _FEWER_ROLES_HINT: Final = (
 )
 
 
+@dataclass(frozen=True, slots=True)
+class _QuotaUsage:
+    """How much of a quota is used. `hint` tells the user how to use less."""
+
+    quota: str
+    used: int
+    limit: int
+    hint: str
+
+    @property
+    def is_exceeded(self) -> bool:
+        return self.used > self.limit
+
+    def format_violation(self) -> str:
+        return f"{self.used} {self.quota} exceeds the quota of {self.limit}; {self.hint}"
+
+
 def check_quotas(assembly: Path) -> None:
     """Check every template in a cloud assembly directory.
 
     Raises:
         ConfigurationError: A quota is exceeded. The message has one line per violation.
     """
-    templates = {path: json.loads(path.read_text()) for path in sorted(assembly.rglob("*.template.json"))}
-    violations = [
-        violation for path, template in templates.items() for violation in _find_violations(path, template)
-    ]
-    resources = (
-        resource for template in templates.values() for resource in template.get("Resources", {}).values()
+    violations: list[str] = []
+    role_count = 0
+    for path in sorted(assembly.rglob("*.template.json")):
+        template = json.loads(path.read_text())
+        violations.extend(_find_violations(path, template))
+        types = [resource["Type"] for resource in template.get("Resources", {}).values()]
+        role_count += types.count("AWS::IAM::Role")
+
+    roles = _QuotaUsage(
+        "roles per account (IAM)", role_count, MAX_ROLES, "watch fewer stacks from this account"
     )
-    roles = sum(resource["Type"] == "AWS::IAM::Role" for resource in resources)
-    if roles > MAX_ROLES:
-        violations.append(
-            _format_violation(
-                "roles per account (IAM)", roles, MAX_ROLES, "watch fewer stacks from this account"
-            )
-        )
+    if roles.is_exceeded:
+        violations.append(roles.format_violation())
     if violations:
         raise ConfigurationError(*violations)
 
 
 def _find_violations(path: Path, template: dict[str, Any]) -> Iterator[str]:
-    prefix = f"{path.name.removesuffix('.template.json')}: "
-    hint = _FEWER_LISTED_HINT if "-scanners-" in prefix else _FEWER_REVERTS_HINT
-    if prefix.endswith("-fleets: "):
-        hint = _FEWER_ROLES_HINT
-    for quota, usage, limit in (
-        (
-            "resources per template (CloudFormation)",
-            len(template.get("Resources", {})),
-            MAX_TEMPLATE_RESOURCES,
-        ),
-        ("bytes per template (CloudFormation)", path.stat().st_size, MAX_TEMPLATE_BYTES),
-        ("outputs per template (CloudFormation)", len(template.get("Outputs", {})), MAX_TEMPLATE_OUTPUTS),
-    ):
-        if usage > limit:
-            yield prefix + _format_violation(quota, usage, limit, hint)
+    stack = path.name.removesuffix(".template.json")
+    for usage in _measure_template(stack, template, path.stat().st_size):
+        if usage.is_exceeded:
+            yield f"{stack}: {usage.format_violation()}"
+
     for name, resource in template.get("Resources", {}).items():
-        for quota, usage, limit, advice in _measure_resource(resource):
-            if usage > limit:
-                yield f"{prefix}{name}: " + _format_violation(quota, usage, limit, advice)
+        for usage in _measure_resource(resource):
+            if usage.is_exceeded:
+                yield f"{stack}: {name}: {usage.format_violation()}"
+
     for role, count in _count_managed_policies(template).items():
-        if count > MAX_POLICIES_PER_ROLE:
+        hint = _FEWER_GRANTS_HINT
+        if stack.endswith("-fleets") and not role.startswith("Reader"):
             # The fleet's functions have no other permissions that grow with the configuration.
-            is_fleet_function = prefix.endswith("-fleets: ") and not role.startswith("Reader")
-            hint = _FEWER_ROLES_HINT if is_fleet_function else _FEWER_GRANTS_HINT
-            yield f"{prefix}{role}: " + _format_violation(
-                "managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, hint
-            )
+            hint = _FEWER_ROLES_HINT
+        usage = _QuotaUsage("managed policies per role (IAM)", count, MAX_POLICIES_PER_ROLE, hint)
+        if usage.is_exceeded:
+            yield f"{stack}: {role}: {usage.format_violation()}"
 
 
-def _measure_resource(resource: dict[str, Any]) -> Iterator[tuple[str, int, int, str]]:
+def _measure_template(stack: str, template: dict[str, Any], size: int) -> Iterator[_QuotaUsage]:
+    if stack.endswith("-fleets"):
+        hint = _FEWER_ROLES_HINT
+    elif "-scanners-" in stack:
+        hint = _FEWER_LISTED_HINT
+    else:
+        hint = _FEWER_REVERTS_HINT
+
+    resources = len(template.get("Resources", {}))
+    outputs = len(template.get("Outputs", {}))
+    yield _QuotaUsage("resources per template (CloudFormation)", resources, MAX_TEMPLATE_RESOURCES, hint)
+    yield _QuotaUsage("bytes per template (CloudFormation)", size, MAX_TEMPLATE_BYTES, hint)
+    yield _QuotaUsage("outputs per template (CloudFormation)", outputs, MAX_TEMPLATE_OUTPUTS, hint)
+
+
+def _measure_resource(resource: dict[str, Any]) -> Iterator[_QuotaUsage]:
     properties = resource.get("Properties", {})
-    if resource["Type"] in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
+    if resource["Type"] == "AWS::IAM::Policy":
         size = len(render_with_placeholders(properties["PolicyDocument"]))
-        if resource["Type"] == "AWS::IAM::Policy":
-            yield (
-                "characters of inline policy per role (IAM)",
-                size,
-                MAX_INLINE_POLICY_CHARS,
-                _SMALLER_POLICY_HINT,
-            )
-        else:
-            yield "characters per managed policy (IAM)", size, MAX_MANAGED_POLICY_CHARS, _SMALLER_POLICY_HINT
-    if resource["Type"] == "AWS::Events::EventBus":
+        yield _QuotaUsage(
+            "characters of inline policy per role (IAM)", size, MAX_INLINE_POLICY_CHARS, _SMALLER_POLICY_HINT
+        )
+    elif resource["Type"] == "AWS::IAM::ManagedPolicy":
+        size = len(render_with_placeholders(properties["PolicyDocument"]))
+        yield _QuotaUsage(
+            "characters per managed policy (IAM)", size, MAX_MANAGED_POLICY_CHARS, _SMALLER_POLICY_HINT
+        )
+    elif resource["Type"] == "AWS::Events::EventBus":
         size = len(render_with_placeholders(properties.get("Policy")))
-        yield "characters per event bus policy (EventBridge)", size, MAX_BUS_POLICY_CHARS, _FEWER_ROLES_HINT
-    if resource["Type"] == "AWS::Lambda::Function":
+        yield _QuotaUsage(
+            "characters per event bus policy (EventBridge)", size, MAX_BUS_POLICY_CHARS, _FEWER_ROLES_HINT
+        )
+    elif resource["Type"] == "AWS::Lambda::Function":
         variables = properties.get("Environment", {}).get("Variables", {})
-        yield (
-            "bytes of environment per function (Lambda)",
-            len(render_with_placeholders(variables).encode()),
-            MAX_ENVIRONMENT_BYTES,
-            _FEWER_REVERTS_HINT,
+        size = len(render_with_placeholders(variables).encode())
+        yield _QuotaUsage(
+            "bytes of environment per function (Lambda)", size, MAX_ENVIRONMENT_BYTES, _FEWER_REVERTS_HINT
         )
 
 
@@ -146,7 +168,3 @@ def _count_managed_policies(template: dict[str, Any]) -> Counter[str]:
         if resource["Type"] == "AWS::IAM::ManagedPolicy":
             usage.update(role["Ref"] for role in resource["Properties"].get("Roles", []) if "Ref" in role)
     return usage
-
-
-def _format_violation(quota: str, usage: int, limit: int, hint: str) -> str:
-    return f"{usage} {quota} exceeds the quota of {limit}; {hint}"

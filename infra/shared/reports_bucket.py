@@ -161,6 +161,6 @@ def _expire_noncurrent_versions(kind: str, days: int) -> s3.LifecycleRule:
 def _build_object_lock_retention(mode: LockMode | None, days: int) -> s3.ObjectLockRetention | None:
     if mode is None:
         return None
-    retention = s3.ObjectLockRetention
-    make = retention.compliance if mode == "compliance" else retention.governance
-    return make(cdk.Duration.days(days))
+    if mode == "compliance":
+        return s3.ObjectLockRetention.compliance(cdk.Duration.days(days))
+    return s3.ObjectLockRetention.governance(cdk.Duration.days(days))

@@ -12,10 +12,10 @@ from aws_cdk import aws_sns_subscriptions as subscriptions
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from driftwarden.notifications.sinks.sns import get_owner_topic_name
+from driftwarden.notifications.sinks.sns import get_owner_topic_name, get_owner_topic_prefix
 
 from ..config.models import DeploymentDefaults
-from ..iam.scanner import build_owner_topic_environment, get_chat_topic_name
+from ..iam.scanner import get_chat_topic_name
 
 
 class NotificationTopic(Construct):
@@ -67,13 +67,14 @@ class OwnerTopics(Construct):
         super().__init__(scope, construct_id)
         self.topics: dict[str, sns.Topic] = {}
         """The topics by name."""
-        for prefix in build_owner_topic_environment(defaults).values():
-            for owner, subscribers in defaults.alert_owners.items():
-                name = get_owner_topic_name(prefix, owner)
-                topic = self.topics[name] = sns.Topic(
-                    self, name, topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
-                )
-                _subscribe(topic, subscribers)
+        prefix = get_owner_topic_prefix(defaults.deployment)
+        for owner, subscribers in defaults.alert_owners.items():
+            name = get_owner_topic_name(prefix, owner)
+            topic = sns.Topic(
+                self, name, topic_name=name, display_name="Driftwarden", master_key=key, enforce_ssl=True
+            )
+            _subscribe(topic, subscribers)
+            self.topics[name] = topic
 
 
 class ChatTopic(Construct):

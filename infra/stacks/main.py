@@ -46,10 +46,12 @@ def create_deployment_resources(
     defaults = config.defaults
     for warning in iter_warnings(config):
         cdk.Annotations.of(scope).add_warning(warning)
+
     key = EncryptionKey(scope, "Encryption").key
     storage = ReportStorage(
         scope, "Reports", key=key, retention_days=defaults.report_retention_days, lock=defaults.object_lock
     )
+
     alerts = NotificationTopic(scope, "Alerts", key=key, subscribers=defaults.alert_subscriptions)
     alarms = NotificationTopic(
         scope, "Alarms", key=key, subscribers=defaults.alarm_subscriptions or defaults.alert_subscriptions
@@ -62,6 +64,7 @@ def create_deployment_resources(
         subscribers=defaults.urgent_subscriptions,
         name=get_urgent_topic_name(defaults),
     )
+
     users = UserPolicies(
         scope, reports=storage.bucket.bucket_arn, control=storage.control.bucket_arn, key=key.key_arn
     )
@@ -78,6 +81,7 @@ def create_deployment_resources(
         dead_letter_queue=DeadLetterQueue(scope, "Failures", key=key).queue,
         users=users,
     )
+
     create_delivery_alarm(alerts, alerts.topic, "an alert", common.alarms)
     create_delivery_alarm(urgent, urgent.topic, "an urgent alert", common.alarms)
     for name, topic in OwnerTopics(scope, "AlertsOf", key=key, defaults=defaults).topics.items():
@@ -92,6 +96,7 @@ def create_deployment_resources(
     )
     if config.uses_chat:
         create_chat_topic(scope, common)
+
     for output, value, description in (
         (REPORTS_OUTPUT, common.reports.bucket_name, "Bucket with the reports, snapshots and event log."),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the acceptances and the rule file."),
@@ -126,13 +131,18 @@ class DriftwardenStack(DeploymentStack):
         self._exported_arns = self._export_arns()
         """ARNs imported by the other stacks. These resources must never be replaced."""
         cdk.CfnOutput(self, "DeadLetterQueueUrl", value=self.common.dead_letter_queue.queue_url)
+
         watches_events = any(table.watch_events for table in config.tables)
         if not config.allows_reverts and not watches_events:
             return
+
         shared = add_code_assets(self, self.common)
-        gate = ApprovalWorkflow(self, "Gate", config=config, shared=shared) if config.allows_reverts else None
+        gate = None
+        if config.allows_reverts:
+            gate = ApprovalWorkflow(self, "Gate", config=config, shared=shared)
         if any(fleet.revert_units for fleet in config.fleets):
             add_hub_reverter(self, config, self.common)
+
         if watches_events:
             changes = ChangeEventPipeline(
                 self,

@@ -37,13 +37,19 @@ class ScannerGroup:
         """
         defaults = self._shared.defaults
         account, region, name = watched.identity
-        suffix = "-".join(filter(None, (name, region, account)))
+        suffix = f"{name}-{region}"
+        if account:
+            suffix += f"-{account}"
+
+        reads = []
+        if uses_default_read_policy(watched):
+            reads = self._read_policies
         scanner = ScannerFunction(
             self._scope,
             f"Scan-{suffix}",
             watched=watched,
             shared=self._shared,
-            reads=self._read_policies if uses_default_read_policy(watched) else (),
+            reads=reads,
         )
         add_stack_settings(scanner.function, watched, defaults, all_watched)
         ScanSchedule(

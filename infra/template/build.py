@@ -87,6 +87,7 @@ def _synthesize(target: BuildTarget, *, revert: bool, four_eyes: bool) -> dict[s
         stack = TemplateStack(app, target=target, revert=revert, four_eyes=four_eyes)
         app.synth()
         template: dict[str, Any] = json.loads(Path(assembly, stack.template_file).read_text(encoding="utf-8"))
+
     for name, resource in template["Resources"].items():
         if resource["Type"] == "AWS::Lambda::Function":
             resource["Properties"]["Code"] = FUNCTIONS_ARCHIVE

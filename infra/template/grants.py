@@ -32,10 +32,10 @@ SAMPLE_GRANTS: Final[dict[str, Any]] = {
     "extra_read_actions": [f"ec2:Get{_SAMPLE}"],
 }
 
-_BUCKETS, _SECRETS, _KEYS, _ACTIONS = (
-    TEMPLATE_PARAMETERS[setting]
-    for setting in ("asset_buckets", "secrets", "secret_kms_key_arns", "extra_read_actions")
-)
+_BUCKETS: Final = TEMPLATE_PARAMETERS["asset_buckets"]
+_SECRETS: Final = TEMPLATE_PARAMETERS["secrets"]
+_KEYS: Final = TEMPLATE_PARAMETERS["secret_kms_key_arns"]
+_ACTIONS: Final = TEMPLATE_PARAMETERS["extra_read_actions"]
 _PARAMETERS: Final[dict[str, tuple[Any, str]]] = {
     _BUCKETS: (BucketName, "names of buckets with your Lambda code or API and state machine definitions"),
     _SECRETS: (SecretArn, "ARNs of the secrets and SecureString parameters that scanners may read"),
@@ -55,8 +55,12 @@ _DENY_WRITE_SESSIONS: Final = {
 def add_grant_parameters(stack: cdk.Stack) -> None:
     """Add a parameter for each grant, and a condition that is true unless it is empty."""
     for name, (item_type, content) in _PARAMETERS.items():
-        refused = f"(?!(?i:{GET_SECRET})(,|$))" if name == _ACTIONS else ""
-        item = f"{refused}({get_args(item_type)[1].pattern})"
+        string_format = get_args(item_type)[1]
+        item = f"({string_format.pattern})"
+        if name == _ACTIONS:
+            # The lookahead refuses the action that would expose every secret.
+            item = f"(?!(?i:{GET_SECRET})(,|$)){item}"
+
         parameter = cdk.CfnParameter(
             stack,
             name,
@@ -94,14 +98,19 @@ def bind_grants(template: dict[str, Any]) -> None:
 def _move_secret_reads(resources: dict[str, Any]) -> None:
     """Move the statement that reads secrets to a managed policy. It has each ARN twice, so it is long."""
     roles: list[Any] = []
-    statement: dict[str, Any] = {}
-    for properties in (resource["Properties"] for resource in resources.values()):
+    moved: dict[str, Any] = {}
+    for resource in resources.values():
+        properties = resource["Properties"]
         statements = properties.get("PolicyDocument", {}).get("Statement", [])
-        for statement in [item for item in statements if item.get("Sid") == "ReadNamedSecrets"]:
-            statements.remove(statement)
-            roles += properties["Roles"]
+        for statement in list(statements):
+            if statement.get("Sid") == "ReadNamedSecrets":
+                # Every role has the same statement.
+                moved = statement
+                statements.remove(statement)
+                roles += properties["Roles"]
+
     completed = {"Fn::Join": [",", [{"Ref": _SECRETS}, _format_items(_SECRETS, "", SECRET_SUFFIX)]]}
-    document = {"Version": "2012-10-17", "Statement": [statement | {"Resource": _split(completed)}]}
+    document = {"Version": "2012-10-17", "Statement": [moved | {"Resource": _split(completed)}]}
     resources["ReadSecrets"] = {
         "Type": "AWS::IAM::ManagedPolicy",
         "Condition": f"Has{_SECRETS}",
@@ -111,7 +120,8 @@ def _move_secret_reads(resources: dict[str, Any]) -> None:
 
 def _bind_statement(statement: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the statements that replace one of `grant_account_read`."""
-    sid, secrets = statement.get("Sid"), _split({"Ref": _SECRETS})
+    sid = statement.get("Sid")
+    secrets = _split({"Ref": _SECRETS})
     if sid == "ReadAssets":
         own = {
             "Sid": "ReadOwnCode",
@@ -125,20 +135,19 @@ def _bind_statement(statement: dict[str, Any]) -> list[dict[str, Any]]:
     if sid == "ReadWithExtraActions":
         allow = statement | {"Action": _split({"Ref": _ACTIONS})}
         return [_if_set(_ACTIONS, allow), _if_set(_ACTIONS, _DENY_WRITE_SESSIONS)]
-    if sid == "DenySecureStrings" and (condition := statement["Condition"]).pop("StringNotLike", None):
+    if sid == "DenySecureStrings" and "StringNotLike" in statement["Condition"]:
+        condition = statement["Condition"]
+        del condition["StringNotLike"]
         exempting = statement | {"Condition": condition | {"StringNotLike": {PARAMETER_CONTEXT: secrets}}}
         return [_if_set(_SECRETS, exempting, otherwise=statement)]
     if sid == "ReadNamedParameters":
         # The default read policies allow these actions. `DenySecureStrings` limits what they decrypt.
         return []
-    resources = {
-        "ReadNamedSecretsInBatches": (_SECRETS, "*"),
-        "DecryptThroughServices": (_KEYS, _split({"Ref": _KEYS})),
-    }
-    if sid not in resources:
-        return [statement]
-    parameter, resource = resources[sid]
-    return [_if_set(parameter, statement | {"Resource": resource})]
+    if sid == "ReadNamedSecretsInBatches":
+        return [_if_set(_SECRETS, statement | {"Resource": "*"})]
+    if sid == "DecryptThroughServices":
+        return [_if_set(_KEYS, statement | {"Resource": _split({"Ref": _KEYS})})]
+    return [statement]
 
 
 def _if_set(parameter: str, value: Any, otherwise: Any = None) -> dict[str, Any]:

@@ -37,6 +37,8 @@ def _merge_entry(
 ) -> dict[str, Any]:
     if disabled is None and "Condition" not in enabled:
         return enabled | {"Condition": condition}
+
+    # Everything except the conditional part and the metadata must be equal.
     ignored = {key: None, "Metadata": None}
     if disabled is None or enabled | ignored != disabled | ignored:
         raise ValueError(f"{name} depends on {condition} outside its {key}")
@@ -51,12 +53,24 @@ def _merge_value(enabled: Any, disabled: Any, condition: str) -> Any:
             key: _merge_value(enabled.get(key, _NO_VALUE), disabled.get(key, _NO_VALUE), condition)
             for key in enabled | disabled
         }
-    if all(map(_is_reference_list, (enabled, disabled))) and disabled == [
-        item for item in enabled if item in disabled
-    ]:
+    if _only_adds_references(enabled, disabled):
         # The value stays a list, such as the roles of a policy, so that tools can still inspect it.
-        return [item if item in disabled else _merge_value(item, _NO_VALUE, condition) for item in enabled]
+        merged = []
+        for item in enabled:
+            if item in disabled:
+                merged.append(item)
+            else:
+                merged.append(_merge_value(item, _NO_VALUE, condition))
+        return merged
     return {"Fn::If": [condition, enabled, disabled]}
+
+
+def _only_adds_references(enabled: Any, disabled: Any) -> bool:
+    """Return whether both are lists of references, and `enabled` has those of `disabled` in their order."""
+    if not _is_reference_list(enabled) or not _is_reference_list(disabled):
+        return False
+    common = [item for item in enabled if item in disabled]
+    return bool(common == disabled)
 
 
 def _is_reference_list(value: Any) -> bool:

@@ -49,6 +49,7 @@ class TemplateStack(cdk.Stack):
         email, regions, heartbeat_url = self._add_parameters(target)
         memory_size = self._add_memory_parameter()
         add_grant_parameters(self)
+
         settings = DeploymentDefaults(four_eyes=four_eyes)
         fleet = ScheduledFleet(name=FLEET, regions=[regions], revert=revert, chat=True, **SAMPLE_GRANTS)
         # Tokens do not have the formats that these settings require, so they bypass validation.
@@ -61,8 +62,10 @@ class TemplateStack(cdk.Stack):
         )
         if revert:
             fleet = fleet.model_copy(update={"revert_sources": self._build_revert_sources()})
+
         scanner = DriftScanner(self, "Default", settings=settings, target=target)
         fleets = FleetScanner(self, "Fleets", scanner=scanner, fleets=[fleet])
+
         provider = self._create_provider(scanner.shared)
         stopper = self._stop_executions_on_deletion(fleets, provider)
         for schedule in _find_all(fleets, scheduler.CfnSchedule):
@@ -77,7 +80,9 @@ class TemplateStack(cdk.Stack):
     @property
     def stack_name(self) -> str:
         """For the constructs, the name that the user chooses at deployment. Synthesis needs a literal."""
-        return DEFAULT_DEPLOYMENT if self._is_constructed else cdk.Aws.STACK_NAME
+        if self._is_constructed:
+            return DEFAULT_DEPLOYMENT
+        return cdk.Aws.STACK_NAME
 
     def _add_parameters(self, target: BuildTarget) -> tuple[str, str, str]:
         """Add the main parameters, and return the tokens of the email address, regions and heartbeat URL."""
@@ -160,9 +165,8 @@ class TemplateStack(cdk.Stack):
 
     def _create_provider(self, shared: FunctionResources) -> HandlerFunction:
         prefix = f"arn:{self.partition}:states:{self.region}:{self.account}"
-        machines, executions = (
-            f"{prefix}:{kind}:{self.stack_name}-*" for kind in ("stateMachine", "execution")
-        )
+        machines = f"{prefix}:stateMachine:{self.stack_name}-*"
+        executions = f"{prefix}:execution:{self.stack_name}-*"
         provider = HandlerFunction(
             self,
             "Stopper",
