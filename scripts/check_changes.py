@@ -28,13 +28,17 @@ def list_changed_files(revision: str) -> list[Path]:
     """Return the Python files that differ from `revision` or are untracked."""
     modified = _run("git", "diff", "--name-only", "--diff-filter=d", revision, "--", "*.py")
     new = _run("git", "ls-files", "--others", "--exclude-standard", "--", "*.py")
-    return sorted(
-        {ROOT / name for process in (modified, new) for name in process.communicate()[0].splitlines()}
-    )
+    names: set[str] = set()
+    for process in (modified, new):
+        output, _ = process.communicate()
+        names.update(output.splitlines())
+    return sorted(ROOT / name for name in names)
 
 
 def _run(*command: str | Path, show_output: bool = False) -> subprocess.Popen[str]:
-    stdout = None if show_output else subprocess.PIPE
+    stdout = None
+    if not show_output:
+        stdout = subprocess.PIPE
     return subprocess.Popen(command, cwd=ROOT, stdout=stdout, text=True)  # noqa: S603 - our own commands
 
 

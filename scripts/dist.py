@@ -20,18 +20,18 @@ ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
 MAX_WHEEL_BYTES: Final = 4_000_000
 """Catches files that are packaged by mistake. Half of the wheel is AWS's schemas and IAM access levels."""
-_SNIPPET: Final = """
+_REVEAL_TYPE_PROGRAM: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
 """
-_FUNCTIONS: Final = """
+_IMPORT_HANDLERS_PROGRAM: Final = """
 import importlib, pathlib, sys, driftwarden
 functions = pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk" / "functions"
 sys.path.insert(0, str(functions))
 for handler in functions.glob("*/handler.py"):
     importlib.import_module(f"{handler.parent.name}.handler")
 """
-_CORE: Final = """
+_RUN_CLI_PROGRAM: Final = """
 import importlib, pathlib, pkgutil, subprocess, sys, botocore.session, driftwarden
 from driftwarden.resources.registry import list_types
 for module in pkgutil.walk_packages(driftwarden.__path__, "driftwarden."):
@@ -45,7 +45,7 @@ for arguments, expected in (([], "Usage:"), (["--wrong"], "No such option"), (["
     result = subprocess.run([cli, *arguments], capture_output=True, text=True)
     assert expected in result.stdout + result.stderr and "Traceback" not in result.stderr, result
 """
-_APP: Final = """
+_SYNTHESIZE_PROGRAM: Final = """
 import pathlib, runpy, driftwarden
 runpy.run_path(str(pathlib.Path(driftwarden.__file__).parents[1] / "driftwarden_cdk/examples/in_your_app.py"))
 assert list(pathlib.Path("out").glob("asset.*")), "nothing was bundled"
@@ -57,7 +57,8 @@ def build() -> tuple[Path, Path]:
     shutil.rmtree(DIST, ignore_errors=True)
     uv = Path(sys.executable).with_name("uv")
     run(uv, "build", "--quiet", "--no-build-isolation", "--python", sys.executable, "-o", DIST, ROOT)
-    (wheel,), (sdist,) = DIST.glob("*.whl"), DIST.glob("*.tar.gz")
+    (wheel,) = DIST.glob("*.whl")
+    (sdist,) = DIST.glob("*.tar.gz")
     if (size := wheel.stat().st_size) > MAX_WHEEL_BYTES:
         raise SystemExit(f"{wheel.name} has {size:,} bytes; the limit is {MAX_WHEEL_BYTES:,}")
     return wheel, sdist
@@ -66,15 +67,14 @@ def build() -> tuple[Path, Path]:
 def check_installed(*distributions: Path) -> None:
     """Install the wheel in a fresh environment, then check the CLI, type hints and metadata."""
     with tempfile.TemporaryDirectory() as scratch:
-        python = Path(scratch, "venv", "bin", "python")
-        run(sys.executable, ROOT / "scripts" / "make_venv.py", python.parents[1])
+        python = create_environment(scratch)
         pip = (python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check")
         run(*pip, distributions[0])
         run(python.with_name("driftwarden"), "types", "AWS::SQS::Queue", cwd=scratch)
         snippet = Path(scratch, "snippet.py")
-        snippet.write_text(_SNIPPET, encoding="utf-8")
+        snippet.write_text(_REVEAL_TYPE_PROGRAM, encoding="utf-8")
         output = run(
-            *(sys.executable, "-m", "mypy", "--strict", "--python-executable", python, snippet), cwd=scratch
+            sys.executable, "-m", "mypy", "--strict", "--python-executable", python, snippet, cwd=scratch
         )
         if "def (" not in output:
             raise SystemExit(f"mypy does not see the package's types: {output}")
@@ -84,10 +84,9 @@ def check_installed(*distributions: Path) -> None:
 
 def check_extras(wheel: Path) -> None:
     """Check that `[lambda]` can import the handlers and `[infra]` can synthesize the example app."""
-    for extra, program in (("lambda", _FUNCTIONS), ("infra", _APP)):
+    for extra, program in (("lambda", _IMPORT_HANDLERS_PROGRAM), ("infra", _SYNTHESIZE_PROGRAM)):
         with tempfile.TemporaryDirectory() as scratch:
-            python = Path(scratch, "venv", "bin", "python")
-            run(sys.executable, ROOT / "scripts" / "make_venv.py", python.parents[1])
+            python = create_environment(scratch)
             run(python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", f"{wheel}[{extra}]")
             run_program(python, program, scratch)
 
@@ -100,13 +99,19 @@ def check_lowest_versions(wheel: Path) -> None:
     requirements = [*metadata["dependencies"], *extras["lambda"], *extras["infra"]]
     uv = Path(sys.executable).with_name("uv")
     with tempfile.TemporaryDirectory() as scratch:
-        python = Path(scratch, "venv", "bin", "python")
-        run(sys.executable, ROOT / "scripts" / "make_venv.py", python.parents[1])
+        python = create_environment(scratch)
         # The oldest versions may predate this Python, and then have no wheel for it.
         lowest = ("--resolution=lowest-direct", "--only-binary=:all:")
         run(uv, "pip", "install", "--python", python, *lowest, wheel, *requirements)
-        for program in (_CORE, _FUNCTIONS, _APP):
+        for program in (_RUN_CLI_PROGRAM, _IMPORT_HANDLERS_PROGRAM, _SYNTHESIZE_PROGRAM):
             run_program(python, program, scratch)
+
+
+def create_environment(folder: str) -> Path:
+    """Create a virtual environment in `folder`, and return the path of its interpreter."""
+    environment = Path(folder, "venv")
+    run(sys.executable, ROOT / "scripts" / "make_venv.py", environment)
+    return environment / "bin" / "python"
 
 
 def run_program(python: Path, program: str, folder: str) -> None:

@@ -20,7 +20,6 @@ NODE = WHEEL / "bin" / "node"
 # The wheel's own `npm` script does not start; the program behind it does.
 NPM = WHEEL / "lib" / "node_modules" / "npm" / "bin" / "npm-cli.js"
 MANIFEST = Path(__file__).parent.parent / "infra"
-# A lock without `resolved` addresses installs from whatever registry the machine is set up for.
 QUIET = ("--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error")
 
 
@@ -37,6 +36,7 @@ def install(folder: Path) -> None:
 
 
 def lock() -> None:
+    # A lock without `resolved` addresses installs from whatever registry the machine is set up for.
     _run_npm("install", "--package-lock-only", "--omit-lockfile-registry-resolved", cwd=MANIFEST)
 
 

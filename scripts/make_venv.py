@@ -58,7 +58,9 @@ def _run(command: list[str], failure_message: str, env: dict[str, str] | None = 
     if result.returncode == 0:
         return ""
     lines = [line.strip() for line in (result.stdout + result.stderr).splitlines() if line.strip()]
-    return f"{failure_message} ({lines[0] if lines else f'exit status {result.returncode}'})"
+    if lines:
+        return f"{failure_message} ({lines[0]})"
+    return f"{failure_message} (exit status {result.returncode})"
 
 
 if __name__ == "__main__":

@@ -15,9 +15,13 @@ T = TypeVar("T")
 def poll(read: Callable[[], T], seconds: float) -> T:
     """Call `read` until its result is true or `seconds` are over, and return the last result."""
     start = time.monotonic()
-    while not (result := read()) and (elapsed := time.monotonic() - start) < seconds:
+    while True:
+        if result := read():
+            return result
+        elapsed = time.monotonic() - start
+        if elapsed >= seconds:
+            return result
         time.sleep(min(_FIRST_DELAY_SECONDS + elapsed / 10, _MAX_DELAY_SECONDS))
-    return result
 
 
 def retry(action: Callable[[], T], error: type[Exception], seconds: float) -> T:

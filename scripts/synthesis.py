@@ -25,18 +25,21 @@ class SynthesizedApp:
         }
         self.path = self.paths[0]
         self.validation: dict[str, Any] = json.loads((assembly / "validation-report.json").read_text())
-        exports = {
-            output["Export"]["Name"]: output["Value"]
-            for template in self.templates.values()
-            for output in template.get("Outputs", {}).values()
-            if "Export" in output
-        }
+
+        exports = {}
+        for template in self.templates.values():
+            for output in template.get("Outputs", {}).values():
+                if "Export" in output:
+                    exports[output["Export"]["Name"]] = output["Value"]
+
         self.resources: dict[str, Any] = {}
         self.stack_by_logical_id: dict[str, str] = {}
         for stack, template in self.templates.items():
             for key, resource in template["Resources"].items():
                 # Disambiguate logical ids that occur in several stacks.
-                name = key if key not in self.resources else f"{key}@{len(self.resources)}"
+                name = key
+                if key in self.resources:
+                    name = f"{key}@{len(self.resources)}"
                 self.resources[name] = resolve_imports(resource, exports)
                 self.stack_by_logical_id[name] = stack
 
@@ -50,12 +53,8 @@ class SynthesizedApp:
         metadata: dict[str, list[dict[str, Any]]] = json.loads(
             self.path.with_name(f"{self.stack_by_logical_id[logical_id]}.metadata.json").read_text()
         )
-        (path,) = (
-            path
-            for path, entries in metadata.items()
-            if logical_id.partition("@")[0]
-            in [e["data"] for e in entries if e["type"] == "aws:cdk:logicalId"]
-        )
+        original_id = logical_id.partition("@")[0]
+        (path,) = [path for path, entries in metadata.items() if original_id in _list_logical_ids(entries)]
         return json.dumps([entries for at, entries in metadata.items() if f"{path}/".startswith(f"{at}/")])
 
     def find_resources(self, name: str) -> dict[str, dict[str, Any]]:
@@ -67,8 +66,7 @@ class SynthesizedApp:
         functions = self.find_resources("AWS::Lambda::Function")
         (function,) = (item for key, item in functions.items() if key.startswith(prefix))
         value = function["Environment"]["Variables"][SETTINGS_ENV_VAR]
-        parts = [value] if isinstance(value, str) else value["Fn::Join"][1]
-        document = json.loads("".join(part if isinstance(part, str) else "token" for part in parts))
+        document = json.loads(_render_with_tokens(value))
         return {name: ScannerSettings.model_validate(fields) for name, fields in document.items()}
 
     def get_scanner_statements(self, stack: str) -> list[dict[str, Any]]:
@@ -127,3 +125,21 @@ def resolve_imports(value: Any, exports: dict[str, Any]) -> Any:
     if "Fn::ImportValue" in value:
         return exports[value["Fn::ImportValue"]]
     return {key: resolve_imports(item, exports) for key, item in value.items()}
+
+
+def _list_logical_ids(metadata_entries: list[dict[str, Any]]) -> list[str]:
+    return [entry["data"] for entry in metadata_entries if entry["type"] == "aws:cdk:logicalId"]
+
+
+def _render_with_tokens(value: Any) -> str:
+    """Return a string or the text of an `Fn::Join`, with `token` in place of each intrinsic function."""
+    if isinstance(value, str):
+        return value
+    _, parts = value["Fn::Join"]
+    text = ""
+    for part in parts:
+        if isinstance(part, str):
+            text += part
+        else:
+            text += "token"
+    return text

@@ -26,24 +26,31 @@ def main() -> None:
     progress = ProgressPrinter()
     progress.print_step("Start a local AWS emulator (MiniStack, with IAM enforced)")
     with Emulator() as emulator:
-        samples, deployment = SampleStacks(emulator), Deployment(emulator)
+        samples = SampleStacks(emulator)
+        deployment = Deployment(emulator)
         _deploy_and_edit(emulator, samples, deployment, progress)
         inbox = Inbox(emulator.client("sqs"), deployment.alerts_queue, deployment.approvals_queue)
         walkthrough = Walkthrough(progress=progress, inbox=inbox, environment=emulator.environment)
 
         progress.print_step("Run the scanners now instead of waiting for their schedule")
         walkthrough.scan([ORDERS, *samples.stacks], has_drift=True)
+
         progress.print_step("List what is drifted now")
         progress.print_detail("The demo never runs the scanners of Archive and the fleet, and status says so")
         progress.print_detail(walkthrough.run_cli("status"))
+
         progress.print_step("Save the HTML report")
         walkthrough.run_cli("status", "--format", "html", "-o", f"{REPORT_DIRECTORY}/")
+
         _revert_whole_stack(walkthrough)
         _revert_one_finding(walkthrough)
+
         progress.print_step("Read what happened in the event log")
-        progress.print_detail(log := walkthrough.run_cli("history", ORDERS))
+        log = walkthrough.run_cli("history", ORDERS)
+        progress.print_detail(log)
         if not all(event in log for event in ("opened", "requested", "approved", "reverted", "ended")):
             raise CheckFailed("The event log lacks a step of the revert.")
+
         progress.print_step("Create the stack Sample from a YAML template, and make a hotfix to its queue")
         sample = SampleStack("Sample", emulator.client)
         sample.create()
@@ -85,9 +92,8 @@ def _revert_one_finding(walkthrough: Walkthrough) -> None:
     progress = walkthrough.progress
     progress.print_step("Check the cdkd stack Network from the command line, which needs no deployment")
     progress.print_detail(walkthrough.run_cli("drift", "Network", status=1))
-    entries = map(
-        json.loads, walkthrough.run_cli("drift", "Network", "--format", "jsonl", status=1).splitlines()
-    )
+    lines = walkthrough.run_cli("drift", "Network", "--format", "jsonl", status=1).splitlines()
+    entries = [json.loads(line) for line in lines]
     findings = [entry["id"] for entry in entries if "id" in entry and entry["logicalId"] == "WebGroup"]
     walkthrough.approve(walkthrough.request_revert(*findings))
 

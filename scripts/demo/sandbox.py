@@ -102,8 +102,10 @@ def deploy_stack() -> None:
         print(f"aws cloudformation deploy --stack-name {STACK} --template-file {TEMPLATE}", flush=True)
         stack = SampleStack(STACK, emulator.client)
         pages = emulator.client("cloudformation").get_paginator("describe_stacks").paginate()
-        deploy = stack.update if STACK in pages.search("Stacks[].StackName") else stack.create
-        deploy(ROOT / TEMPLATE)
+        if STACK in pages.search("Stacks[].StackName"):
+            stack.update(ROOT / TEMPLATE)
+        else:
+            stack.create(ROOT / TEMPLATE)
         print(f"Stack {STACK} is deployed.")
 
 
@@ -111,7 +113,8 @@ def edit_stack() -> None:
     """Open port 22 and raise the queue's timeout, outside CloudFormation."""
     with connect() as emulator:
         stack = SampleStack(STACK, emulator.client)
-        group, queue = stack.get_physical_id("WebGroup"), stack.get_physical_id("OrderQueue")
+        group = stack.get_physical_id("WebGroup")
+        queue = stack.get_physical_id("OrderQueue")
         print(
             f"aws ec2 authorize-security-group-ingress --group-id {group} "
             "--protocol tcp --port 22 --cidr 0.0.0.0/0"
@@ -124,6 +127,7 @@ def edit_stack() -> None:
 
 if __name__ == "__main__":
     try:
-        {"serve": serve, "deploy": deploy_stack, "edit": edit_stack}[sys.argv[1]]()
+        commands = {"serve": serve, "deploy": deploy_stack, "edit": edit_stack}
+        commands[sys.argv[1]]()
     except (BotoCoreError, ClientError, DriftwardenError) as error:
         sys.exit(str(error))

@@ -80,8 +80,9 @@ class Inbox:
         """
 
         def receive_match() -> dict[str, Any] | None:
-            for url in () if any(map(matches, self._unread)) else self._urls:
-                self._receive(url)
+            if not any(matches(body) for body in self._unread):
+                for url in self._urls:
+                    self._receive(url)
             return next(filter(matches, self._unread), None)
 
         if found := poll(receive_match, seconds):
@@ -181,9 +182,10 @@ class Walkthrough:
 
     def _print_alert(self, stack: str, kind: str, section: str, paths: Collection[str]) -> dict[str, Any]:
         def matches(body: dict[str, Any]) -> bool:
-            return (body.get("stack"), body.get("kind")) == (stack, kind) and set(paths) <= {
-                entry["path"] for entry in body[section]
-            }
+            if body.get("stack") != stack or body.get("kind") != kind:
+                return False
+            reported_paths = {entry["path"] for entry in body[section]}
+            return reported_paths.issuperset(paths)
 
         alert = self.inbox.wait_for(f"The {kind} alert for {', '.join(paths)}", matches)
         self.progress.print_detail(format_message(alert))

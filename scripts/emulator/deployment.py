@@ -173,7 +173,8 @@ class Deployment:
 
     def dump_reports_bucket(self) -> str:
         """Return all objects in the reports bucket as one string."""
-        s3, bucket = self._emulator.client("s3"), self.outputs["ReportsBucket"]
+        s3 = self._emulator.client("s3")
+        bucket = self.outputs["ReportsBucket"]
         keys = [item["Key"] for item in s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
         return "\n".join(s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode() for key in keys)
 

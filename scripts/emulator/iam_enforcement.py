@@ -66,13 +66,16 @@ def _is_missing_object(arn: str) -> bool:
 
 def _extract_resource_arn(service: str, method: str, path: str, headers: Any, body: bytes, *rest: Any) -> Any:
     """Also record the `kms:EncryptionContext` condition keys of the request, which MiniStack lacks."""
-    pairs = json.loads(body or b"{}").get("EncryptionContext", {}) if service == "kms" else {}
+    pairs = {}
+    if service == "kms":
+        pairs = json.loads(body or b"{}").get("EncryptionContext", {})
     _request_context.set({f"kms:encryptioncontext:{key.lower()}": value for key, value in pairs.items()})
     return _original_extract_arn(service, method, path, headers, body, *rest)
 
 
 def _resolve_condition_key(name: str, context: Any) -> Any:
-    value = (_FIXED_CONTEXT | _request_context.get({})).get(name.lower()) or _original_resolve(name, context)
+    added_keys = _FIXED_CONTEXT | _request_context.get({})
+    value = added_keys.get(name.lower()) or _original_resolve(name, context)
     if name.lower() == "aws:principalarn" and ":assumed-role/" in (value or ""):
         # On AWS, this key holds the role's ARN instead of the session's.
         return value.rpartition("/")[0].replace(":sts:", ":iam:").replace(":assumed-role/", ":role/")

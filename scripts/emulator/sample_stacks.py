@@ -80,7 +80,7 @@ class SampleStacks:
                 self._write_state(stack)
 
     def add(self, stack: Stack) -> None:
-        """Capture and record one more stack, whose resources are there."""
+        """Capture and record one more stack, whose resources already exist."""
         self.stacks[stack.name] = stack
         with self._emulator.as_environment():
             self._write_state(stack)
@@ -89,20 +89,21 @@ class SampleStacks:
         return str(self.stacks[stack].resources[logical_id]["physicalId"])
 
     def _write_state(self, stack: Stack) -> None:
-        records = {
-            name: ResourceState(
+        records = {}
+        for name, row in stack.resources.items():
+            records[name] = ResourceState(
                 logical_id=name,
                 resource_type=row["resourceType"],
                 physical_id=row["physicalId"],
                 properties=row["properties"],
                 attributes=row["attributes"],
             )
-            for name, row in stack.resources.items()
-        }
+
         for name, record in records.items():
             overrides = stack.captured.get(name, {})
             if overrides is not None:
                 stack.resources[name]["observedProperties"] = {**self._observe(record, records), **overrides}
+
         body = {
             "version": 8,
             "stackName": stack.name,
@@ -135,11 +136,14 @@ def _build_shop(stack: Stack, client: Callable[[str], Any]) -> None:
         Name="shop/database", SecretString=json.dumps({"password": DATABASE_PASSWORD})
     )
     stack.add("DatabaseSecret", "AWS::SecretsManager::Secret", secret["ARN"], {"Name": "shop/database"})
+
     for logical_id, name in (("Orders", "shop-orders"), ("OrdersRetry", "shop-orders-retry")):
         url = client("sqs").create_queue(QueueName=name, Attributes={"VisibilityTimeout": "60"})["QueueUrl"]
         stack.add(logical_id, "AWS::SQS::Queue", url, {"QueueName": name, "VisibilityTimeout": 60})
+
     topic = client("sns").create_topic(Name="shop-events")["TopicArn"]
     stack.add("Events", "AWS::SNS::Topic", topic, {"TopicName": "shop-events"})
+
     client("s3").create_bucket(Bucket="shop-invoices")
     # Block Public Access is on by default and would reject the public policy that an edit adds.
     client("s3").delete_public_access_block(Bucket="shop-invoices")
@@ -151,6 +155,7 @@ def _build_shop(stack: Stack, client: Callable[[str], Any]) -> None:
         "shop-invoices",
         {"BucketName": "shop-invoices", "VersioningConfiguration": versioning},
     )
+
     role = _create_worker_role(stack, client)
     _create_worker(stack, client, role)
 
@@ -199,8 +204,10 @@ def _build_network(stack: Stack, client: Callable[[str], Any]) -> None:
     ec2 = client("ec2")
     vpc = ec2.create_vpc(CidrBlock="10.20.0.0/16")["Vpc"]["VpcId"]
     stack.add("Vpc", "AWS::EC2::VPC", vpc, {"CidrBlock": "10.20.0.0/16"})
+
     subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.20.1.0/24")["Subnet"]["SubnetId"]
     stack.add("PrivateSubnet", "AWS::EC2::Subnet", subnet, {"VpcId": vpc, "CidrBlock": "10.20.1.0/24"})
+
     rule = {
         "IpProtocol": "tcp",
         "FromPort": 443,
@@ -232,10 +239,12 @@ def _build_ledger(stack: Stack, client: Callable[[str], Any]) -> None:
     }
     client("dynamodb").create_table(TableName="ledger", **keys)
     stack.add("Entries", "AWS::DynamoDB::Table", "ledger", {"TableName": "ledger", **keys})
+
     client("logs").create_log_group(logGroupName="/ledger/audit")
     client("logs").put_retention_policy(logGroupName="/ledger/audit", retentionInDays=365)
     properties = {"LogGroupName": "/ledger/audit", "RetentionInDays": 365}
     stack.add("Audit", "AWS::Logs::LogGroup", "/ledger/audit", properties)
+
     client("ssm").put_parameter(Name="/ledger/currency", Value="EUR", Type="String")
     properties = {"Name": "/ledger/currency", "Type": "String", "Value": "EUR"}
     stack.add("Currency", "AWS::SSM::Parameter", "/ledger/currency", properties)

@@ -54,8 +54,10 @@ class Emulator:
         self.account = ACCOUNT
         self.region = REGION
         self._access_key = "test"
-        self.settings = {"AUTH": "true", "IAM_DENIAL_LOG": str(self._denial_log)} if enforce_iam else {}
+        self.settings: dict[str, str] = {}
         """Variables for the emulator itself."""
+        if enforce_iam:
+            self.settings = {"AUTH": "true", "IAM_DENIAL_LOG": str(self._denial_log)}
         self._process: subprocess.Popen[bytes] | None = None
 
     def __enter__(self) -> Emulator:
@@ -97,7 +99,8 @@ class Emulator:
         """
         view = copy.copy(self)
         # MiniStack treats a 12-digit access key as the administrator of that account.
-        view.account = view._access_key = account
+        view._access_key = account
+        view.account = account
         view.region = region
         return view
 

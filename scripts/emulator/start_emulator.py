@@ -19,7 +19,9 @@ original_invoke = runtime.Worker.invoke
 def invoke(worker: Any, *args: Any, **kwargs: Any) -> dict[str, Any]:
     """Invoke the function and restore the error status if it raised."""
     response: dict[str, Any] = original_invoke(worker, *args, **kwargs)
-    return response | {"status": "error"} if "trace" in response else response
+    if "trace" not in response:
+        return response
+    return response | {"status": "error"}
 
 
 if __name__ == "__main__":

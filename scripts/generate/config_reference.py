@@ -29,7 +29,7 @@ TABLES: dict[str, type[BaseModel]] = {
 
 def describe_value(schema: dict[str, Any], definitions: dict[str, Any]) -> str:
     """Describe the values that a setting's JSON Schema allows. `definitions` are the document's `$defs`."""
-    schema = definitions.get(schema.get("$ref", "").rpartition("/")[2], {}) | schema
+    schema = find_definition(schema, definitions) | schema
     match schema:
         case {"enum": choices}:
             return ", ".join(f"`{json.dumps(choice)}`" for choice in choices)
@@ -40,8 +40,24 @@ def describe_value(schema: dict[str, Any], definitions: dict[str, Any]) -> str:
         case {"additionalProperties": item}:
             return f"table: {describe_value(item, definitions)}"
         case {"minimum": low}:
-            return f"{low} to {schema['maximum']}" if "maximum" in schema else f"at least {low}"
+            if "maximum" in schema:
+                return f"{low} to {schema['maximum']}"
+            return f"at least {low}"
     return str(schema.get("format", schema["type"]))
+
+
+def describe_default(schema: dict[str, Any]) -> str:
+    if "default" not in schema:
+        return "required"
+    if schema["default"] is None:
+        return "unset"
+    return f"`{json.dumps(schema['default'])}`"
+
+
+def find_definition(schema: dict[str, Any], definitions: dict[str, Any]) -> dict[str, Any]:
+    """Return the definition that the schema's `$ref` names, or an empty one."""
+    name = schema.get("$ref", "").rpartition("/")[2]
+    return dict(definitions.get(name, {}))
 
 
 def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
@@ -51,14 +67,14 @@ def render_table(header: str, model: type[BaseModel]) -> Iterator[str]:
     for name, field in document["properties"].items():
         if name in CommonSettings.model_fields and model is not CommonSettings:
             continue
-        reference = field.get("anyOf", [field])[0].get("$ref", "").rpartition("/")[2]
-        schema = document.get("$defs", {}).get(reference, {}) | field
+        # An optional setting is `anyOf` its value and null.
+        value_schema = field.get("anyOf", [field])[0]
+        schema = find_definition(value_schema, document.get("$defs", {})) | field
         if "description" not in schema:
             raise SystemExit(f"{model.__name__}.{name} needs a docstring")
-        default = f"`{json.dumps(schema['default'])}`" if "default" in schema else "required"
         text = " ".join(schema["description"].split())
         value = describe_value(schema, document.get("$defs", {}))
-        yield f"| `{name}` | {default.replace('`null`', 'unset')} | {text} | {value} |"
+        yield f"| `{name}` | {describe_default(schema)} | {text} | {value} |"
 
 
 def render_page() -> str:

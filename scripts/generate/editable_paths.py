@@ -59,6 +59,14 @@ _RENAMED: Final = {
 
 
 class _Operation(NamedTuple):
+    """An API operation that edits something. All names are in lower case.
+
+    Attributes:
+        subject: Its name without the verb, such as `subnetattribute` for `ModifySubnetAttribute`.
+        required: The required fields of its request.
+        fields: The stems of all fields of its request, including nested ones.
+    """
+
     subject: str
     required: frozenset[str]
     fields: frozenset[str]
@@ -73,7 +81,9 @@ def _iter_fields(shapes: Mapping[str, Any], name: str, depth: int) -> Iterator[s
     shape = shapes[name]
     if "member" in shape:
         yield from _iter_fields(shapes, shape["member"]["shape"], depth)
-    for field, member in shape.get("members", {}).items() if depth else ():
+    if depth == 0:
+        return
+    for field, member in shape.get("members", {}).items():
         yield _to_stem(field)
         yield from _iter_fields(shapes, member["shape"], depth - 1)
 
@@ -83,19 +93,25 @@ def _load_edits() -> dict[str, list[_Operation]]:
     edits: dict[str, list[_Operation]] = defaultdict(list)
     for service in Loader().list_available_services("service-2"):
         model = Loader().load_service_model(service, "service-2")  # A shared loader keeps every model.
-        shapes, metadata = model["shapes"], model["metadata"]
-        operations = [
-            _Operation(
-                match[1].lower(),
-                frozenset(map(str.lower, shapes[item["input"]["shape"]].get("required", ()))),
-                frozenset(_iter_fields(shapes, item["input"]["shape"], _MAX_DEPTH)),
-            )
-            for name, item in model["operations"].items()
-            if (match := _EDIT.match(name)) and "input" in item
-        ]
+        metadata = model["metadata"]
+        operations = list(_iter_edit_operations(model))
         for name in {service, metadata["serviceId"], metadata.get("signingName", metadata["endpointPrefix"])}:
             edits[_to_key(name)] += operations
     return edits
+
+
+def _iter_edit_operations(model: Mapping[str, Any]) -> Iterator[_Operation]:
+    shapes = model["shapes"]
+    for name, operation in model["operations"].items():
+        match = _EDIT.match(name)
+        if not match or "input" not in operation:
+            continue
+        request = operation["input"]["shape"]
+        yield _Operation(
+            subject=match[1].lower(),
+            required=frozenset(field.lower() for field in shapes[request].get("required", ())),
+            fields=frozenset(_iter_fields(shapes, request, _MAX_DEPTH)),
+        )
 
 
 def _to_key(service: str) -> str:
@@ -103,31 +119,47 @@ def _to_key(service: str) -> str:
 
 
 def _find_editable(schema: TypeSchema, edits: Mapping[str, list[_Operation]]) -> Iterator[SchemaPath]:
-    _, service, noun, *_ = schema.name.split("::")
-    prefixes = [action.partition(":")[0] for action in schema.read_actions]
-    key = next((key for key in map(_to_key, (service, *prefixes)) if key in edits), "")
+    """Yield the create-only paths that an operation may be able to change."""
+    noun = schema.name.split("::")[2]
     subject = noun.lower().removesuffix("v2")
-    addresses = {subject + suffix for suffix in ("arn", "id", "identifier", "name")}
-    operations = [
-        item for item in edits.get(key, ()) if item.subject.startswith(subject) or addresses & item.required
-    ]
-    fields = {field for item in operations for field in item.fields}
-    fields |= {_to_stem(item.subject.removeprefix(subject)) for item in operations}
+    own_names = {subject + suffix for suffix in ("arn", "id", "identifier", "name")}
+
+    operations = _find_service_edits(schema, edits)
+    fields: set[str] = set()
+    for operation in operations or ():
+        if operation.subject.startswith(subject) or own_names & operation.required:
+            fields.update(operation.fields)
+            fields.add(_to_stem(operation.subject.removeprefix(subject)))
+
     renamed = _RENAMED.get(schema.name.removeprefix("AWS::"), "").split()
     is_link = not schema.updatable and _LINK_TYPE.search(noun)
     # API Gateway's requests name no fields.
-    has_any_field = not key or is_link or "*" in renamed or "patchoperation" in fields
+    has_unknown_fields = operations is None or "patchoperation" in fields
+    is_fully_editable = has_unknown_fields or is_link or "*" in renamed
+
     for path in schema.create_only:
         name = next(step for step in reversed(path) if step != "*")
+        if len(path) == 1 and (name in schema.identifier or name.lower() in own_names):
+            continue
         is_named = _to_stem(name) in fields or _DOUBTFUL.search(name) or path[0] in renamed
-        is_own_name = len(path) == 1 and (name in schema.identifier or name.lower() in addresses)
-        if (has_any_field or is_named) and not is_own_name:
+        if is_fully_editable or is_named:
             yield path
+
+
+def _find_service_edits(schema: TypeSchema, edits: Mapping[str, list[_Operation]]) -> list[_Operation] | None:
+    """Return the operations of the type's service, or None if botocore has no such service."""
+    service = schema.name.split("::")[1]
+    iam_prefixes = [action.partition(":")[0] for action in schema.read_actions]
+    for name in (service, *iam_prefixes):
+        if _to_key(name) in edits:
+            return edits[_to_key(name)]
+    return None
 
 
 def render_document() -> str:
     """Return the JSON text, with one line per resource type."""
-    edits, lines = _load_edits(), []
+    edits = _load_edits()
+    lines = []
     for schema in filter(None, map(get_schema, sorted(list_known_types()))):
         if paths := sorted(".".join(path) for path in _find_editable(schema, edits)):
             lines.append(f'  "{schema.name}": {json.dumps(paths)}')

@@ -24,11 +24,13 @@ from scripts.generate.service_models import build_random_response
 from scripts.generate.stub_reads import TOKEN_FIELD, build_physical_id, build_properties, read_with_stub
 
 TYPE_WITHOUT_READ_CALLS = "AWS::IAM::UserToGroupAddition"
-READABLE_TYPES = tuple(
-    spec
-    for spec in registry.list_types()
-    if spec.has_reader and get_schema(spec.name) is not None and spec.name != TYPE_WITHOUT_READ_CALLS
-)
+
+
+def _is_readable(spec: ResourceType) -> bool:
+    return spec.has_reader and get_schema(spec.name) is not None and spec.name != TYPE_WITHOUT_READ_CALLS
+
+
+READABLE_TYPES = tuple(spec for spec in registry.list_types() if _is_readable(spec))
 
 EXEMPT_FIELDS: Mapping[str, Mapping[str, str]] = {
     "AWS::ApiGateway::Method": {
@@ -125,7 +127,9 @@ def iter_present_paths(value: Any, shape: Shape, path: SchemaPath = ()) -> Itera
         yield path
     if isinstance(value, Mapping):
         for name, inner in value.items():
-            step = "*" if shape.is_map and name not in shape.properties else name
+            step = name
+            if shape.is_map and name not in shape.properties:
+                step = "*"
             yield from iter_present_paths(inner, shape.get_field(name), (*path, step))
     elif isinstance(value, list):
         for inner in value:
@@ -143,9 +147,14 @@ def build_full_template(shape: Shape, text: str, ancestors: tuple[int, ...] = ()
             for name in fields
         }
     if "array" in shape.json_types:
-        return [build_full_template(shape.element, text, ancestors) if shape.element.known else text]
+        if not shape.element.known:
+            return [text]
+        return [build_full_template(shape.element, text, ancestors)]
     simple = {"boolean": True, "integer": 1, "number": 1, "object": {text: text}}
-    return next((simple[kind] for kind in shape.json_types if kind in simple), text)
+    for kind in shape.json_types:
+        if kind in simple:
+            return simple[kind]
+    return text
 
 
 def find_unread_paths(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> set[SchemaPath]:
@@ -168,7 +177,8 @@ def find_unread_paths(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> se
     listed = {path for path in missing if is_below(path, list_unread_paths(spec.name))}
     extra = EXTRA_RESPONSES
     for _ in range(MAX_RESPONSES):
-        extra -= missing <= listed
+        if missing <= listed:
+            extra -= 1
         if not missing or extra < 0:
             break
         texts = (rng.choice(first), *texts[1:])
@@ -185,11 +195,17 @@ def select_listed_paths(spec: ResourceType, unread: set[SchemaPath]) -> set[Sche
     assert schema is not None
     listed = {path for path in unread if is_below(path, list_unread_paths(spec.name))}
     others = list_returned_paths(schema) - listed
-    in_use = {path[:depth] for path in others for depth in range(1, len(path) + 1)}
-    return {
-        next(path[:depth] for depth in range(1, len(path) + 1) if path[:depth] not in in_use)
-        for path in listed
-    }
+    in_use = {prefix for path in others for prefix in _list_prefixes(path)}
+
+    shortened = set()
+    for path in listed:
+        unused = [prefix for prefix in _list_prefixes(path) if prefix not in in_use]
+        shortened.add(unused[0])
+    return shortened
+
+
+def _list_prefixes(path: SchemaPath) -> list[SchemaPath]:
+    return [path[:depth] for depth in range(1, len(path) + 1)]
 
 
 def generate() -> dict[Path, bytes]:

@@ -66,7 +66,8 @@ def build_table() -> dict[str, list[str]]:
         if isinstance(service, Mapping):
             names: list[list[str]] = [[] for _ in range(AccessLevel.UNKNOWN)]
             for name, action in sorted(service["privileges"].items()):
-                names[_get_level(prefix, name, action["access_level"], returns_secret)].append(name.lower())
+                level = _get_level(prefix, name, action["access_level"], returns_secret)
+                names[level].append(name.lower())
             table[prefix] = [" ".join(group) for group in names]
     return table
 
@@ -78,7 +79,9 @@ def _get_level(prefix: str, name: str, published: str, returns_secret: Mapping[s
         return _LEVELS[published]
     # Some actions, such as `s3:ListBucket`, have no operation of the same name.
     is_data = returns_secret.get(f"{prefix}:{name}", published != "List") or _DATA_ACTION.search(name)
-    return AccessLevel.METADATA if _METADATA_ACTION.fullmatch(name) and not is_data else AccessLevel.READ
+    if _METADATA_ACTION.fullmatch(name) and not is_data:
+        return AccessLevel.METADATA
+    return AccessLevel.READ
 
 
 def _inspect_responses() -> dict[str, bool]:
@@ -97,12 +100,14 @@ def _inspect_responses() -> dict[str, bool]:
 def _iter_models() -> Iterator[tuple[str, Any]]:
     """Yield the name and newest model of each API. botocore's loader is slower and keeps them all."""
     newest = {path.parts[-3]: path for path in sorted(_MODELS.glob("*/*/service-2.json.gz"))}
-    return ((name, json.loads(gzip.decompress(path.read_bytes()))) for name, path in newest.items())
+    for name, path in newest.items():
+        yield name, json.loads(gzip.decompress(path.read_bytes()))
 
 
 def _iter_secret_fields(
     shapes: Mapping[str, Any], name: str, member: Mapping[str, Any], seen: set[tuple[str, str]]
 ) -> Iterator[str]:
+    """Yield the names of the fields in or below `member` that can hold a credential or content."""
     if not member or name in _MASKED_FIELDS or (name, member["shape"]) in seen:
         return
     seen.add((name, member["shape"]))
@@ -111,7 +116,10 @@ def _iter_secret_fields(
         return
     if _SECRET_FIELD.search(name) or (shape.get("sensitive") and not _HARMLESS_FIELD.search(name)):
         yield name or member["shape"]
-    children = shape.get("members") or {name: shape.get("member") or shape.get("value", {})}
+
+    # The items of a list and the values of a map have the name of their field.
+    element = shape.get("member") or shape.get("value", {})
+    children = shape.get("members") or {name: element}
     for child_name, child in children.items():
         yield from _iter_secret_fields(shapes, child_name, child, seen)
 

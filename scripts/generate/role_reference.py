@@ -47,6 +47,7 @@ def render_page(example: SynthesizedApp) -> str:
     for prefix, items in statements.items():
         for text in dict.fromkeys(map(_format_statement, items)):
             holders[text].append(ROLES[prefix].partition(":")[0])
+
     lines = [_HEADER]
     for prefix, items in statements.items():
         own = [f"- {text}" for text in map(_format_statement, items) if len(holders[text]) == 1]
@@ -56,7 +57,11 @@ def render_page(example: SynthesizedApp) -> str:
 
 
 def _format_statement(statement: dict[str, Any]) -> str:
-    effect = "may" if statement["Effect"] == "Allow" else "is denied"
+    if statement["Effect"] == "Allow":
+        effect = "may"
+    else:
+        effect = "is denied"
+
     actions = _format_actions(statement.get("Action", []))
     if "NotAction" in statement:
         actions = f"all but {_format_actions(statement['NotAction'])}"
@@ -65,19 +70,25 @@ def _format_statement(statement: dict[str, Any]) -> str:
     )
     if "NotResource" in statement:
         resources = f"all but {resources}"
-    condition = statement.get("Condition")
-    condition_text = f", where `{_format_value(condition)}`" if condition else ""
-    return f"{effect} {actions} on {resources}{condition_text}"
+
+    text = f"{effect} {actions} on {resources}"
+    if condition := statement.get("Condition"):
+        text += f", where `{_format_value(condition)}`"
+    return text
 
 
 def _format_actions(actions: Any) -> str:
     names = _to_list(actions)
     shown = ", ".join(f"`{name}`" for name in names[:_MAX_ACTIONS])
-    return f"{shown} and {len(names) - _MAX_ACTIONS} more" if len(names) > _MAX_ACTIONS else shown
+    if len(names) > _MAX_ACTIONS:
+        return f"{shown} and {len(names) - _MAX_ACTIONS} more"
+    return shown
 
 
 def _to_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
+    if isinstance(value, list):
+        return value
+    return [value]
 
 
 def _format_value(value: Any) -> str:
@@ -89,7 +100,8 @@ def _format_value(value: Any) -> str:
         if name == "Fn::GetAtt":
             return f"${{{'.'.join(map(_strip_hash, inner))}}}"
         if name == "Fn::Join":
-            return str(inner[0]).join(_format_value(part) for part in inner[1])
+            separator, parts = inner
+            return str(separator).join(_format_value(part) for part in parts)
     if isinstance(value, dict):
         return json.dumps({key: _format_nested(item) for key, item in value.items()})
     return str(value)

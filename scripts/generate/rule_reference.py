@@ -121,8 +121,10 @@ def render_page() -> str:
         "Policies, traffic and inferred severities": [(item, *_CODED_RULES[item.rule]) for item in coded],
         "Deleted resources": [(item, _quote(types), "") for types, item in DELETION_RULES.items()],
     }
-    lines = (line for item in sections.items() for line in _render_section(*item))
-    return "\n".join([_INTRODUCTION, *lines])
+    lines = [_INTRODUCTION]
+    for title, rows in sections.items():
+        lines.extend(_render_section(title, rows))
+    return "\n".join(lines)
 
 
 def _render_section(title: str, rows: Iterable[tuple[Severity, str, str]]) -> Iterator[str]:
@@ -130,17 +132,24 @@ def _render_section(title: str, rows: Iterable[tuple[Severity, str, str]]) -> It
     yield f"## {title}\n"
     outcomes = defaultdict(list)
     for item, types, trigger in sorted(rows, key=lambda row: (row[0].rule, row[0].level.rank)):
-        controls = f" [{', '.join(item.controls)}]" if item.controls else ""
+        controls = ""
+        if item.controls:
+            controls = f" [{', '.join(item.controls)}]"
         outcomes[item.rule, types, trigger].append(f"**{item.level.value}**: {item.reason}{controls}")
     for (rule, types, trigger), results in outcomes.items():
         yield f"- `{rule}` {'; '.join(results)}<br>"
-        yield f"  {types}: {trigger}" if trigger else f"  {types}"
+        if trigger:
+            yield f"  {types}: {trigger}"
+        else:
+            yield f"  {types}"
     yield ""
 
 
 def _describe(rule: BuiltinRule) -> str:
     text = f"{_quote(rule.paths)} {rule.when.description}"
-    return f"{text} (no safe direction: {rule.when.justification})" if rule.when.justification else text
+    if not rule.when.justification:
+        return text
+    return f"{text} (no safe direction: {rule.when.justification})"
 
 
 def _quote(patterns: str) -> str:

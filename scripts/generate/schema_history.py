@@ -25,14 +25,17 @@ def record_introduction_dates(entry: Json, previous: Json, date: str) -> None:
     visited: set[tuple[int, int]] = set()
 
     def visit(node: Json, old: Json, path: list[str]) -> None:
-        node, old = _resolve(node, entry), _resolve(old, previous)
+        node = _resolve(node, entry)
+        old = _resolve(old, previous)
         leads_to_returned = any(found[: len(path)] == path for found in now_returned)
         if (id(node), id(old)) in visited and not leads_to_returned:
             return
         visited.add((id(node), id(old)))
+
         for key in ("items", "map"):
             if key in node and key in old:
                 visit(node[key], old[key], [*path, "*"])
+
         for name, child in node.get("properties", {}).items():
             since = date
             if name in old.get("properties", {}) and [*path, name] not in now_returned:
@@ -96,7 +99,8 @@ def list_unread_fields(
     }
     for name, entry in entries.items():
         if name in previous and entry != previous[name] and find_service_reader(name):
-            new, old = (list_returned_paths(TypeSchema.from_entry(name, e)) for e in (entry, previous[name]))
+            new = list_returned_paths(TypeSchema.from_entry(name, entry))
+            old = list_returned_paths(TypeSchema.from_entry(name, previous[name]))
             unread[name] = unread.get(name, set()) | (new - old)
     return unread
 

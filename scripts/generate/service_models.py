@@ -24,7 +24,8 @@ _SCALAR_SAMPLES = {
     "blob": b"x",
 }
 _MAX_DEPTH = 8
-_ALL_FIELDS_THRESHOLD, _SINGLE_FIELD_THRESHOLD = 0.5, 0.8
+_ALL_FIELDS_THRESHOLD = 0.5
+_SINGLE_FIELD_THRESHOLD = 0.8
 _VARIATION_PROBABILITY = 0.6
 
 
@@ -52,11 +53,13 @@ def get_operation_model(service: str, operation: str) -> OperationModel:
 
 def find_shape(shape: Shape | None, path: str) -> Shape | None:
     """Return the shape at a dotted path, or None if the model has no such field."""
-    for segment in path.split(".") if path else ():
+    if not path:
+        return shape
+    for segment in path.split("."):
         if isinstance(shape, StructureShape):
             shape = shape.members.get(segment)
-        elif isinstance(shape, ListShape):
-            shape = shape.member if segment.isdigit() else None
+        elif isinstance(shape, ListShape) and segment.isdigit():
+            shape = shape.member
         elif isinstance(shape, MapShape):
             shape = shape.value
         else:
@@ -74,11 +77,17 @@ def build_full_response(shape: Shape | None, text: str, depth: int = 0) -> Any:
         return {name: value for name, value in fields.items() if value is not None}
     if isinstance(shape, ListShape):
         element = build_full_response(shape.member, text, depth + 1)
-        return None if element is None else [element]
+        if element is None:
+            return None
+        return [element]
     if isinstance(shape, MapShape):
         value = build_full_response(shape.value, text, depth + 1)
-        return None if value is None else {text: value}
-    return {} if shape is None else _SCALAR_SAMPLES.get(shape.type_name, text)
+        if value is None:
+            return None
+        return {text: value}
+    if shape is None:
+        return {}
+    return _SCALAR_SAMPLES.get(shape.type_name, text)
 
 
 def build_random_response(
@@ -105,18 +114,20 @@ def build_random_response(
             key: build_random_response(shape.value, rng, texts, seen) for key in shape.key.enum or texts
         }
         return {key: value for key, value in entries.items() if value is not None}
-    if shape is None or shape.type_name != "string":
-        return {} if shape is None else _SCALAR_SAMPLES.get(shape.type_name, texts[0])
+    if shape is None:
+        return {}
+    if shape.type_name != "string":
+        return _SCALAR_SAMPLES.get(shape.type_name, texts[0])
     choices = tuple(shape.enum) or texts
-    return rng.choice(choices) if rng.random() < _VARIATION_PROBABILITY else texts[0]
+    if rng.random() < _VARIATION_PROBABILITY:
+        return rng.choice(choices)
+    return texts[0]
 
 
 def _choose_fields(names: list[str], rng: Random) -> list[str]:
     chance = rng.random()
     if not names or chance < _ALL_FIELDS_THRESHOLD:
         return names
-    return (
-        [rng.choice(names)]
-        if chance < _SINGLE_FIELD_THRESHOLD
-        else [name for name in names if rng.random() < _VARIATION_PROBABILITY]
-    )
+    if chance < _SINGLE_FIELD_THRESHOLD:
+        return [rng.choice(names)]
+    return [name for name in names if rng.random() < _VARIATION_PROBABILITY]

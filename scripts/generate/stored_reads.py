@@ -1,5 +1,8 @@
 """Digests of what each reader returns for stored responses, with the format numbers that they belong to.
 
+Snapshots keep what a reader returned. If a new release returns `"5"` where the old one returned `5`, a scan
+would report an edit. A changed digest therefore requires a higher number in the type's `read_formats`.
+
 `make schemas` runs this module. It generates the responses that are missing from botocore's models, and
 records the digests unless a format number must be raised first. Stored responses are never generated again,
 so a new botocore changes no digest.
@@ -110,12 +113,18 @@ def compute_fingerprint(
     spec: ResourceType, samples: list[Sample], generator: _ResponseGenerator | None = None
 ) -> Fingerprint:
     """Read the samples. Raises MissingResponseError unless `generator` is given."""
-    reader = _find_reader(spec)
-    reads = [_read(reader, sample, generator) for sample in samples] if reader else []
-    names = {name for read in reads for name in read} | set(reader.readable_properties if reader else ())
-    digests = {name: _digest([read.get(name, ABSENT) for read in reads]) for name in names}
+    digests = {}
+    if reader := _find_reader(spec):
+        reads = [_read(reader, sample, generator) for sample in samples]
+        names = {name for read in reads for name in read} | set(reader.readable_properties)
+        for name in names:
+            digests[name] = _digest([read.get(name, ABSENT) for read in reads])
     digests |= {name: _digest(path) for name, path in spec.non_schema_fields.items()}
-    paths = AWS_MANAGED_FIELDS if spec.name == CLOUD_CONTROL else (*spec.properties, *spec.defined_children)
+
+    if spec.name == CLOUD_CONTROL:
+        paths = list(AWS_MANAGED_FIELDS)
+    else:
+        paths = [*spec.properties, *spec.defined_children]
     omitted = sorted({path for path in paths if "*" not in path and _is_omitted(spec, path)})
     return {"formats": dict(spec.read_formats), "digests": digests, "omitted": omitted}
 
@@ -126,15 +135,26 @@ def list_forgotten(spec: ResourceType, before: Fingerprint | None, after: Finger
     changed = {name for name, _ in before["digests"].items() ^ after["digests"].items()}
     changed |= {path.partition(".")[0] for path in before["omitted"] if not _is_omitted(spec, path)}
     raised = {name for name, number in after["formats"].items() if number > before["formats"].get(name, 0)}
-    if spec.has_reader and changed and not before["digests"].keys() - spec.non_schema_fields.keys():
-        return sorted({"*"} - raised)  # Cloud Control was its reader.
-    return sorted(changed - raised - (changed - {*spec.non_schema_fields} if "*" in raised else set()))
+
+    had_own_reader = bool(before["digests"].keys() - spec.non_schema_fields.keys())
+    if spec.has_reader and changed and not had_own_reader:
+        # Cloud Control was its reader, so any property can differ.
+        return sorted({"*"} - raised)
+
+    forgotten = changed - raised
+    if "*" in raised:
+        # `*` covers all properties of the schema.
+        forgotten &= set(spec.non_schema_fields)
+    return sorted(forgotten)
 
 
 def format_advice(spec: ResourceType, forgotten: list[str]) -> str:
     """Return what to do about the result of `list_forgotten`."""
     formats = {**spec.read_formats, **{name: spec.read_formats.get(name, 0) + 1 for name in forgotten}}
-    source = "resources/cloud_control.py" if spec.name == CLOUD_CONTROL else registry.find_source_file(spec)
+    if spec.name == CLOUD_CONTROL:
+        source = "resources/cloud_control.py"
+    else:
+        source = str(registry.find_source_file(spec))
     return (
         f"{spec.name} is now read or captured differently, so stored snapshots would give false alarms. If "
         f"that is intended, set read_formats={json.dumps(formats)} in {source}, and run `make schemas`."
@@ -142,8 +162,13 @@ def format_advice(spec: ResourceType, forgotten: list[str]) -> str:
 
 
 def _find_reader(spec: ResourceType) -> ResourceType | None:
-    fallback = spec.fallback_reader if isinstance(spec, ParentType) else None
-    return spec if spec.has_reader else spec.supplement or fallback
+    if spec.has_reader:
+        return spec
+    if spec.supplement:
+        return spec.supplement
+    if isinstance(spec, ParentType):
+        return spec.fallback_reader
+    return None
 
 
 def _is_omitted(spec: ResourceType, path: str) -> bool:
@@ -173,7 +198,9 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
                     f"{reader.name} has no stored {operation} response. Run `make schemas`."
                 )
             sample["responses"][operation] = generator(reader, model)
-        if isinstance(stored := sample["responses"][operation], str):
+
+        stored = sample["responses"][operation]
+        if isinstance(stored, str):
             code, _, message = stored.partition(": ")
             raise ClientError({"Error": {"Code": code, "Message": message}}, operation)
         response = json.loads(json.dumps(stored), object_hook=_decode)
@@ -186,8 +213,10 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
         resource_type=reader.name,
         physical_id=sample["physical_id"],
         properties=sample["template"],
-        observed={} if sample["is_captured"] else None,
     )
+    if sample["is_captured"]:
+        record = replace(record, observed={})
+
     access = _UnlimitedAccess(region=_REGION, clients=_CLIENTS, rate_limiter=RateLimiter())
     with pytest.MonkeyPatch.context() as monkeypatch:
         # Otherwise creating a client searches for real credentials.
@@ -199,7 +228,9 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
             result = read_declared_type(ReadContext(reader, record, access, {"Subject": record}))
         except (AttributeError, LookupError, TypeError, ValueError):
             return {}  # Generated responses can lack fields that AWS always returns.
-    return result.properties if isinstance(result, LiveResource) else {}
+    if not isinstance(result, LiveResource):
+        return {}
+    return result.properties
 
 
 def _decode(value: dict[str, Any]) -> Any:
@@ -209,7 +240,10 @@ def _decode(value: dict[str, Any]) -> Any:
 
 def _create_generator(spec: ResourceType, rng: Random) -> _ResponseGenerator:
     texts = (build_physical_id(spec), *TEXTS, *SPECIAL_TEXTS.get(spec.name, ()))
-    attribute_names = spec.readable_properties if rng.random() < 1 / 4 else ()  # SNS returns them in a map.
+    attribute_names: list[str] = []
+    if rng.random() < 1 / 4:
+        # SNS returns them as the keys of a map.
+        attribute_names = list(spec.readable_properties)
     return _ResponseGenerator(rng, (rng.choice(texts), *texts, *attribute_names))
 
 
@@ -219,11 +253,16 @@ def _generate_samples(spec: ResourceType, reader: ResourceType) -> Iterator[Samp
         responses = {"GetResource": {"ResourceDescription": {"Properties": json.dumps(_MODEL)}}}
         yield {"physical_id": "x", "template": {}, "is_captured": False, "responses": responses}
         return
-    rng, schema, seen = Random(spec.name), get_schema(spec.name), set[Any]()  # noqa: S311 - not a secret
+
+    rng = Random(spec.name)  # noqa: S311 - not a secret
+    schema = get_schema(spec.name)
+    seen: set[Any] = set()
     for _ in range(_CANDIDATES):
         generator = _create_generator(spec, rng)
-        full = build_full_template(schema.root, generator.texts[0]) if schema else {}
-        templates = ({}, full, build_properties(spec.name)) if schema else ({},)
+        templates: list[dict[str, Any]] = [{}]
+        if schema:
+            templates.append(build_full_template(schema.root, generator.texts[0]))
+            templates.append(build_properties(spec.name))
         sample = Sample(
             physical_id=build_physical_id(spec),
             template=rng.choice(templates),
@@ -240,7 +279,8 @@ def _generate_samples(spec: ResourceType, reader: ResourceType) -> Iterator[Samp
 
 def _trace(read: Callable[[], Mapping[str, Any]]) -> tuple[Mapping[str, Any], set[Any]]:
     """Return the result of `read`, and the instructions of the declarations and converters that it ran."""
-    reached, package = set[Any](), str(Path(registry.__file__).parent)
+    reached = set[Any]()
+    package = str(Path(registry.__file__).parent)
 
     def record(frame: FrameType, *_: Any) -> Any:
         if not frame.f_code.co_filename.startswith(package):

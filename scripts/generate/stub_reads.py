@@ -64,14 +64,21 @@ def build_properties(type_name: str) -> dict[str, Any]:
 
 
 def build_physical_id(spec: ResourceType) -> str:
-    return PHYSICAL_IDS.get(spec.name, "|".join([_ARN, "two", "3", "4"][: spec.id_parts or 4]))
+    if spec.name in PHYSICAL_IDS:
+        return PHYSICAL_IDS[spec.name]
+    parts = [_ARN, "two", "3", "4"]
+    count = spec.id_parts or len(parts)
+    return "|".join(parts[:count])
 
 
 def build_sample(shape: dict[str, Any]) -> Any:
-    kinds = shape.get("type", "string")
-    kind = kinds if isinstance(kinds, str) else kinds[0]
-    texts = ["x"] if shape.get("items", {}).get("type") == "string" else []
-    samples = {"array": texts, "object": {}, "integer": 1, "number": 1, "boolean": True}
+    """Return a value of the first type that a property's JSON Schema allows."""
+    kind = shape.get("type", "string")
+    if not isinstance(kind, str):
+        kind = kind[0]
+    if kind == "array" and shape.get("items", {}).get("type") == "string":
+        return ["x"]
+    samples = {"array": [], "object": {}, "integer": 1, "number": 1, "boolean": True}
     return samples.get(kind, "x")
 
 
@@ -102,11 +109,14 @@ def read_with_stub(
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "test")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "test")
     monkeypatch.setattr(BaseClient, "_make_api_call", stub)
+
+    if properties is None:
+        properties = build_properties(spec.name)
     record = ResourceState(
         logical_id="Subject",
         resource_type=spec.name,
         physical_id=build_physical_id(spec),
-        properties=build_properties(spec.name) if properties is None else properties,
+        properties=properties,
     )
     access = ReadAccess(region="eu-central-1", clients=_clients, rate_limiter=RateLimiter())
     context = create_read_context(record, access, {"Subject": record})

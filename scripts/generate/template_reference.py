@@ -47,13 +47,20 @@ The stack's other outputs are for the `driftwarden` command.
 
 def render_parameter(name: str, parameter: dict[str, Any]) -> str:
     default = parameter.get("Default")
-    shown = "required" if default is None else f"`{default}`" if default else "empty"
+    if default is None:
+        shown = "required"
+    elif default:
+        shown = f"`{default}`"
+    else:
+        shown = "empty"
     return f"| `{name}` | {shown} | {parameter['Description']} |"
 
 
 def render_output(name: str, output: dict[str, Any]) -> str:
-    condition = " Exists only if reverts are allowed." if "Condition" in output else ""
-    return f"| `{name}` | {output['Description']}{condition} |"
+    description = output["Description"]
+    if "Condition" in output:
+        description += " Exists only if reverts are allowed."
+    return f"| `{name}` | {description} |"
 
 
 def render_page(template: dict[str, Any]) -> str:

@@ -77,8 +77,13 @@ def _split_name(spec: ResourceType) -> tuple[str, str]:
 
 def _list_additions(spec: ResourceType) -> Iterator[str]:
     parent = find_parent_type(spec.name)
-    for collection in parent.children if parent else ():
-        yield collection.name if collection.writes else f"{collection.name} (never removed)"
+    if not parent:
+        return
+    for collection in parent.children:
+        if collection.writes:
+            yield collection.name
+        else:
+            yield f"{collection.name} (never removed)"
 
 
 def _list_refused(spec: ResourceType) -> list[str]:
@@ -94,7 +99,8 @@ def _format_unread(types: Iterable[ResourceType]) -> str:
     for spec in types:
         for path, reason in list_unread_properties(spec):
             by_reason[reason].append((spec.name, path))
-    sections, others = [], []
+    sections = []
+    others = []
     for reason, items in sorted(by_reason.items()):
         if len({name for name, _ in items}) > 1 and not reason.startswith("compared as"):
             sections.append(f"### {reason[0].upper()}{reason[1:]}\n\n{_format_groups(items)}")

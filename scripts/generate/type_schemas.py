@@ -120,7 +120,9 @@ def get_map_value_schema(node: Json) -> Any:
     extra = node.get("additionalProperties")
     if isinstance(extra, dict):
         return extra
-    return {} if extra is True else None
+    if extra is True:
+        return {}
+    return None
 
 
 def extract_shape(node: Any) -> Json:
@@ -128,12 +130,15 @@ def extract_shape(node: Any) -> Json:
     if not isinstance(node, dict):
         return {}
     out = extract_structure(node)
-    for word, key in (("unordered", "insertionOrder"), ("unique", "uniqueItems")):
-        if node.get(key) is (word == "unique"):
-            out[word] = True
+    if node.get("insertionOrder") is False:
+        out["unordered"] = True
+    if node.get("uniqueItems") is True:
+        out["unique"] = True
     out.update({word: node[word] for word in ("default", "format") if word in node})
     out.update(extract_limits(node))
-    if 0 < len(values := list_enum_values(node)) <= MAX_ENUM_VALUES:
+
+    values = list_enum_values(node)
+    if 0 < len(values) <= MAX_ENUM_VALUES:
         out["enum"] = values
     if is_case_insensitive(node) or is_hexadecimal(node):
         out["caseless"] = True
@@ -161,7 +166,13 @@ def extract_limits(node: Json) -> Json:
     if text and compile_pattern(text):
         limits["pattern"] = text
     kinds = {str(branch.get("type") or branch.get("$ref")) for branch in list_alternatives(node)} - {"None"}
-    return {key: value for key, value in (("limits", limits), ("variants", len(kinds) > 1)) if value}
+
+    out: Json = {}
+    if limits:
+        out["limits"] = limits
+    if len(kinds) > 1:
+        out["variants"] = True
+    return out
 
 
 def extract_field_rules(node: Json) -> Json:
@@ -175,7 +186,8 @@ def extract_field_rules(node: Json) -> Json:
         branches = node.get(word) or [{"required": [name]} for name in node.get(short_form, ())]
         if branches and all(isinstance(branch, dict) and branch.get("required") for branch in branches):
             is_exact = all(branch.keys() == {"required"} for branch in branches)
-            rules[word if is_exact else "anyOf"] = [branch["required"] for branch in branches]
+            keyword = word if is_exact else "anyOf"
+            rules[keyword] = [branch["required"] for branch in branches]
     return rules
 
 
@@ -191,27 +203,39 @@ def compile_pattern(text: str) -> re.Pattern[str] | None:
 
 def find_documented_default(node: Json, out: Json) -> Any:
     """Return the default stated in a scalar's description, or None."""
-    match, kind = DEFAULT.search(node.get("description", "")), out.get("type")
-    word = match.group(1) if match else ""
+    match = DEFAULT.search(node.get("description", ""))
+    kind = out.get("type")
+    if not match:
+        return None
+
+    word = match.group(1)
     if kind == "boolean":
         return {"true": True, "false": False}.get(word.lower())
     if kind in ("integer", "number"):
-        return int(word) if word.isdecimal() else None
+        if not word.isdecimal():
+            return None
+        return int(word)
     return next((value for value in list_enum_values(node) if value.lower() == word.lower()), None)
 
 
 def infer_string_format(node: Json, *, referring: bool) -> Json:
     """Detect whether a string is a JSON document or a reference to a resource."""
-    alternatives, description = list_alternatives(node), node.get("description", "")
+    description = node.get("description", "")
     if not referring and "format" not in node and JSON_TEXT.search(description):
         return {"format": "json"}
-    named = any(form.search(description) for form in (BY_ARN_OR_NAME, ARN_FIRST)) or any(
-        "relationshipRef" in branch
-        or ARN_PATTERN.search(str(branch.get("pattern", "")))
-        or RESOURCE_FORMAT.fullmatch(str(branch.get("format", "")))
-        for branch in alternatives
-    )
-    return {"resource": True} if named else {}
+    is_described_as_arn = BY_ARN_OR_NAME.search(description) or ARN_FIRST.search(description)
+    if is_described_as_arn or any(names_resource(branch) for branch in list_alternatives(node)):
+        return {"resource": True}
+    return {}
+
+
+def names_resource(node: Json) -> bool:
+    """Return whether the node's keywords say that its value identifies another resource."""
+    if "relationshipRef" in node:
+        return True
+    if ARN_PATTERN.search(str(node.get("pattern", ""))):
+        return True
+    return bool(RESOURCE_FORMAT.fullmatch(str(node.get("format", ""))))
 
 
 def extract_structure(node: Json) -> Json:
@@ -225,29 +249,28 @@ def extract_structure(node: Json) -> Json:
         if (kind := branch.get("type")) is not None:
             out.setdefault("type", kind)
         for name, child in (branch.get("properties") or {}).items():
-            properties.setdefault(
-                name, extract_shape(child) | ({"required": True} if name in required else {})
-            )
+            shape = extract_shape(child)
+            if name in required:
+                shape["required"] = True
+            properties.setdefault(name, shape)
         if "items" in branch and "items" not in out:
             out["items"] = extract_shape(branch["items"])
+
+    values = get_map_value_schema(node)
     if properties:
         out["properties"] = properties
-    elif "ref" not in out and (values := get_map_value_schema(node)) is not None:
+    elif "ref" not in out and values is not None:
         out["map"] = extract_shape(values)
     return out
 
 
 def list_enum_values(node: Json) -> list[str]:
     """Return the strings in the enums of a node and its alternatives. An empty one only clears a value."""
-    return sorted(
-        {
-            value
-            for branch in list_alternatives(node)
-            for word in ("enum", "enumCaseInsensitive")
-            for value in branch.get(word, ())
-            if isinstance(value, str) and value
-        }
-    )
+    values = []
+    for branch in list_alternatives(node):
+        values.extend(branch.get("enum", ()))
+        values.extend(branch.get("enumCaseInsensitive", ()))
+    return sorted({value for value in values if isinstance(value, str) and value})
 
 
 def is_case_insensitive(node: Json) -> bool:
@@ -288,10 +311,9 @@ def list_read_actions(schema: Json) -> list[str]:
 def extract_type(schema: Json) -> Json:
     """Build one resource type's entry in the data file."""
     tagging = schema.get("tagging") or {}
+    root = extract_structure({"properties": schema.get("properties"), "required": schema.get("required")})
     out: Json = {
-        "properties": extract_structure({word: schema.get(word) for word in ("properties", "required")}).get(
-            "properties", {}
-        ),
+        "properties": root.get("properties", {}),
         "definitions": {
             name: extract_shape(node) for name, node in (schema.get("definitions") or {}).items()
         },

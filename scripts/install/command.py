@@ -29,7 +29,9 @@ from scripts.install.stacks import Stack, StackFailed
 def install(email: str | None, parameters: str, stack_name: str, target: str, yes: bool) -> None:
     """Install or upgrade Driftwarden in the account of AWS_PROFILE and AWS_REGION."""
     try:
-        changes = _parse_parameters(parameters) | ({EMAIL_PARAMETER: email} if email else {})
+        changes = _parse_parameters(parameters)
+        if email:
+            changes[EMAIL_PARAMETER] = email
         _install(Stack(Clients(), stack_name, click.echo), changes, target, is_confirmed=yes)
     except StackFailed as error:
         raise click.ClickException(f"{error}\nFix the cause, then run this command again.") from error
@@ -52,26 +54,33 @@ def _install(stack: Stack, changes: dict[str, str], target: str, *, is_confirmed
         _refuse_second_deployment(stack)
     if EMAIL_PARAMETER not in {*plan.previous, *changes}:
         raise UsageError("Name the address that receives the alerts: make install EMAIL=you@example.com")
+
     bucket = select_code_bucket(clients)
     click.echo(_describe_plan(plan, bucket))
     if not is_confirmed:
         click.confirm(f"Continue in account {clients.account_id}, region {clients.region}?", abort=True)
+
     click.echo("Building the template, which takes a minute or two ...")
     has_changed = plan.apply(build_package(target), bucket)
     # The command would otherwise remember that the search above found no deployment.
     RegionCache(clients.account_id, stack.name).store(clients.region)
-    click.echo(_describe_next_step(plan) if has_changed else f"\n{stack.name} is already up to date.")
+    if has_changed:
+        click.echo(_describe_next_step(plan))
+    else:
+        click.echo(f"\n{stack.name} is already up to date.")
 
 
 def _parse_parameters(text: str) -> dict[str, str]:
-    names, values = sorted(TEMPLATE_PARAMETERS.values()), {}
+    names = sorted(TEMPLATE_PARAMETERS.values())
+    values = {}
     for item in text.split():
-        name, separator, values[name] = item.partition("=")
+        name, separator, value = item.partition("=")
         if not separator or name not in names:
             raise UsageError(
                 f"PARAMETERS: {item} is not NAME=VALUE with one of these names: {', '.join(names)}. "
                 "Write lists without spaces."
             )
+        values[name] = value
     return values
 
 
@@ -79,7 +88,8 @@ def _refuse_second_deployment(stack: Stack) -> None:
     """An upgrade with the wrong AWS_REGION would otherwise double every scan and alert."""
     with suppress(DeploymentNotFound):
         found = find_deployment(stack.clients, stack.name)
-        if found.main.has_buckets and (region := found.clients.region) != stack.clients.region:
+        region = found.clients.region
+        if found.main.has_buckets and region != stack.clients.region:
             raise UsageError(
                 f"{stack.name} is already installed in {region}, and one deployment scans all regions. "
                 f"To upgrade it, set AWS_REGION={region}."
@@ -91,22 +101,30 @@ def _describe_plan(plan: InstallPlan, bucket: str) -> str:
     if plan.is_update:
         lines = [f"This updates the stack {name} to the code in this clone, version {__version__}."]
     else:
-        lines = [
-            *([f"This deletes the stack {name}, whose creation failed."] if plan.status else []),
+        lines = []
+        if plan.stack_exists:
+            lines.append(f"This deletes the stack {name}, whose creation failed.")
+        lines += [
             f"This creates the stack {name}, version {__version__}. Its IAM roles can read your resources.",
             "For 40 stacks, it costs an estimated 14 to 19 USD a month. See docs/explanation/cost.md.",
         ]
     lines.append(f"Its code is uploaded to the bucket {bucket}.")
+
     for key, value in plan.changes.items():
-        before = f"{plan.previous[key] or '(empty)'} -> " if plan.previous.get(key, value) != value else ""
+        before = ""
+        if key in plan.previous and plan.previous[key] != value:
+            before = f"{plan.previous[key] or '(empty)'} -> "
         lines.append(f"  {key}: {before}{value or '(empty)'}")
-    if plan.previous:
-        lines.append(f"{'The other' if plan.changes else 'All'} parameters keep their values.")
+    if plan.previous and plan.changes:
+        lines.append("The other parameters keep their values.")
+    elif plan.previous:
+        lines.append("All parameters keep their values.")
     return "\n".join(lines)
 
 
 def _describe_next_step(plan: InstallPlan) -> str:
-    name, email = plan.stack.name, {**plan.previous, **plan.changes}[EMAIL_PARAMETER]
+    name = plan.stack.name
+    email = {**plan.previous, **plan.changes}[EMAIL_PARAMETER]
     if not plan.is_update:
         return (
             f"\n{name} is installed. Confirm the subscription emails that AWS sends to {email}.\n"

@@ -35,6 +35,10 @@ class InstallPlan:
     changes: Mapping[str, str]
 
     @property
+    def stack_exists(self) -> bool:
+        return bool(self.status)
+
+    @property
     def is_update(self) -> bool:
         return self.status in _UPDATABLE
 
@@ -50,7 +54,7 @@ class InstallPlan:
         kept = {key: value for key, value in self.previous.items() if key in package.template["Parameters"]}
         if self.is_update:
             return self.stack.update({**dict.fromkeys(kept), **self.changes}, TemplateURL=url)
-        if self.status:
+        if self.stack_exists:
             self.stack.delete()
         self.stack.create({**kept, **self.changes}, TemplateURL=url)
         return True
@@ -64,16 +68,20 @@ def plan_install(stack: Stack, changes: Mapping[str, str]) -> InstallPlan:
     """
     if not (found := stack.describe()):
         return InstallPlan(stack=stack, status="", previous={}, changes=changes)
-    status, subject = found["StackStatus"], f"The stack {stack.name} in {stack.clients.region}"
+    status = found["StackStatus"]
+    subject = f"The stack {stack.name} in {stack.clients.region}"
     previous = {item["ParameterKey"]: item["ParameterValue"] for item in found.get("Parameters", ())}
-    if TEMPLATE_PARAMETERS["revert"] not in previous or not is_standalone_stack(
-        found.get("Description", ""), ()
-    ):
+
+    is_standalone = is_standalone_stack(found.get("Description", ""), ())
+    if TEMPLATE_PARAMETERS["revert"] not in previous or not is_standalone:
         raise UsageError(
             f"{subject} was not created from the single template. If it has a configuration file, run "
             '`make deploy`. Otherwise choose another name: ARGS="--stack-name NAME".'
         )
     if status not in _UPDATABLE | _NEVER_CREATED:
-        advice = "Wait until that has ended" if is_busy(status) else "Repair it in the CloudFormation console"
+        if is_busy(status):
+            advice = "Wait until that has ended"
+        else:
+            advice = "Repair it in the CloudFormation console"
         raise UsageError(f"{subject} is {status}. {advice}, then run this again.")
     return InstallPlan(stack=stack, status=status, previous=previous, changes=changes)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import hashlib
 import json
 import secrets
@@ -63,30 +64,35 @@ def upload_package(clients: Clients, package: Package, bucket: str) -> str:
     s3 = clients.retrying_client("s3")
     _create_bucket(clients, bucket)
     keys = {name: _upload(clients, bucket, name, body) for name, body in package.archives.items()}
-    resources = {}
-    for name, resource in package.template["Resources"].items():
+
+    template = copy.deepcopy(package.template)
+    for resource in template["Resources"].values():
         properties = resource.get("Properties", {})
-        located = {
-            field: {"S3Bucket": bucket, "S3Key": keys[properties[field]]}
-            for field in ("Code", "Content")
-            if isinstance(properties.get(field), str)
-        }
-        resources[name] = resource | {"Properties": properties | located} if located else resource
-    body = json.dumps(package.template | {"Resources": resources}, separators=(",", ":")).encode()
-    return f"{s3.meta.endpoint_url}/{bucket}/{_upload(clients, bucket, 'template.json', body)}"
+        for field in ("Code", "Content"):
+            archive = properties.get(field)
+            if isinstance(archive, str):
+                properties[field] = {"S3Bucket": bucket, "S3Key": keys[archive]}
+
+    body = json.dumps(template, separators=(",", ":")).encode()
+    template_key = _upload(clients, bucket, "template.json", body)
+    return f"{s3.meta.endpoint_url}/{bucket}/{template_key}"
 
 
 def _create_bucket(clients: Clients, name: str) -> None:
-    """A new bucket is private and encrypted by default. us-east-1 rejects its own name as a location."""
+    """Create the bucket unless it exists. A new bucket is private and encrypted by default."""
     s3: Any = clients.retrying_client("s3")
-    location = {"CreateBucketConfiguration": {"LocationConstraint": clients.region}}
+    options = {}
+    # us-east-1 rejects its own name as a location.
+    if clients.region != "us-east-1":
+        options["CreateBucketConfiguration"] = {"LocationConstraint": clients.region}
+
     try:
         s3.head_bucket(Bucket=name, ExpectedBucketOwner=clients.account_id)
     except AWS_ERRORS as error:
         if get_error_code(error) not in ("404", "NoSuchBucket"):
             raise
         with suppress(s3.exceptions.BucketAlreadyOwnedByYou):
-            s3.create_bucket(Bucket=name, **({} if clients.region == "us-east-1" else location))
+            s3.create_bucket(Bucket=name, **options)
         s3.get_waiter("bucket_exists").wait(Bucket=name)
 
 

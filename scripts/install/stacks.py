@@ -49,7 +49,9 @@ class Stack:
             if is_missing_stack(error):
                 return None
             raise
-        return None if stack["StackStatus"] == "DELETE_COMPLETE" else stack
+        if stack["StackStatus"] == "DELETE_COMPLETE":
+            return None
+        return stack
 
     def list_resources(self) -> list[Item]:
         """Return a `StackResourceSummary` for each resource."""
@@ -86,7 +88,8 @@ class Stack:
         poll(
             lambda: self._client.describe_change_set(**names)["Status"] in ("CREATE_COMPLETE", "FAILED"), 300
         )
-        if (change_set := self._client.describe_change_set(**names))["Status"] != "CREATE_COMPLETE":
+        change_set = self._client.describe_change_set(**names)
+        if change_set["Status"] != "CREATE_COMPLETE":
             raise StackFailed(f"The import into {self.name} failed: {change_set.get('StatusReason')}")
         last = self._read_last_event()
         self._client.execute_change_set(**names)
@@ -95,13 +98,16 @@ class Stack:
     def delete(self, retained: Sequence[str] = ()) -> None:
         """Delete the stack. After a failed deletion, `retained` can name logical ids to leave behind."""
         last = self._read_last_event()
-        options = {"RetainResources": retained} if retained else {}
+        options = {}
+        if retained:
+            options["RetainResources"] = retained
         self._client.delete_stack(StackName=last["StackId"], **options)
         self._follow(last["StackId"], last["EventId"], "DELETE_COMPLETE")
 
     def wait_until_idle(self) -> Item | None:
         """Wait for any running operation, and return like `describe`."""
-        if (stack := self.describe()) and is_busy(stack["StackStatus"]):
+        stack = self.describe()
+        if stack and is_busy(stack["StackStatus"]):
             self.log(f"Waiting for {self.name}, which is {stack['StackStatus']} ...")
             poll(lambda: not is_busy(self._read_status(stack["StackId"])), _TIMEOUT_SECONDS)
         return self.describe()
@@ -113,11 +119,7 @@ class Stack:
     def _build_request(self, parameters: Mapping[str, str | None]) -> dict[str, Any]:
         return {
             "StackName": self.name,
-            "Parameters": [
-                {"ParameterKey": key}
-                | ({"UsePreviousValue": True} if value is None else {"ParameterValue": value})
-                for key, value in parameters.items()
-            ],
+            "Parameters": [_build_parameter(key, value) for key, value in parameters.items()],
             "Capabilities": _CAPABILITIES,
             # Lets CloudFormation recognize a retry of this request.
             "ClientRequestToken": f"driftwarden-{uuid.uuid4()}",
@@ -135,7 +137,8 @@ class Stack:
         pages = self.clients.get_paginator("cloudformation", "describe_stack_events").paginate(
             StackName=stack
         )
-        return list(takewhile(lambda event: event["EventId"] != after, pages.search("StackEvents")))[::-1]
+        newest_first = list(takewhile(lambda event: event["EventId"] != after, pages.search("StackEvents")))
+        return newest_first[::-1]
 
     def _follow(self, stack_id: str, last_event_id: str, expected: str) -> None:
         """Print the progress of the operation whose events follow the given one, until it has ended."""
@@ -143,11 +146,13 @@ class Stack:
         status = ""
 
         def has_ended() -> bool:
-            nonlocal status
+            nonlocal status, last_event_id
             status = self._read_status(stack_id)
             # Until the operation has an event, the status can still be that of the previous one.
             is_final = status == "DELETE_COMPLETE" or (bool(events) and not status.endswith("_IN_PROGRESS"))
-            new = self._list_events(stack_id, events[-1]["EventId"] if events else last_event_id)
+            new = self._list_events(stack_id, after=last_event_id)
+            if new:
+                last_event_id = new[-1]["EventId"]
             for line in _format_progress(events, new):
                 self.log(line)
             events.extend(new)
@@ -163,18 +168,26 @@ class Stack:
     def _explain_failure(self, stack_id: str, events: Sequence[Item]) -> str:
         if failure := _find_first_failure(events):
             return f"The first resource that failed: {_format_failure(failure, 'ResourceStatusReason')}"
-        reasons = dict.fromkeys(
-            event["ResourceStatusReason"]
-            for event in events
-            if event.get("ResourceStatusReason") and event["ResourceStatusReason"] != "User Initiated"
-        )
+
+        reasons = []
+        for event in events:
+            reason = event.get("ResourceStatusReason")
+            if reason and reason != "User Initiated":
+                reasons.append(reason)
+
         # Only DescribeEvents has the findings of the validation that precedes the first resource.
         with suppress(*AWS_ERRORS):
             response = self._client.describe_events(StackName=stack_id, Filters={"FailedEvents": True})
             for event in response.get("OperationEvents", ()):
                 if event.get("ValidationStatusReason") and event["Timestamp"] >= events[0]["Timestamp"]:
-                    reasons[_format_failure(event, "ValidationStatusReason")] = None
-        return " ".join(reasons) or "AWS gave no reason."
+                    reasons.append(_format_failure(event, "ValidationStatusReason"))
+        return " ".join(dict.fromkeys(reasons)) or "AWS gave no reason."
+
+
+def _build_parameter(key: str, value: str | None) -> dict[str, Any]:
+    if value is None:
+        return {"ParameterKey": key, "UsePreviousValue": True}
+    return {"ParameterKey": key, "ParameterValue": value}
 
 
 def _is_stack_event(event: Item) -> bool:
@@ -188,7 +201,12 @@ def _find_first_failure(events: Sequence[Item]) -> Item | None:
         for event in events
         if event.get("ResourceStatus", "").endswith("_FAILED") and not _is_stack_event(event)
     ]
-    return min(failures, key=lambda e: e.get("ResourceStatusReason", "").endswith(" cancelled"), default=None)
+    for failure in failures:
+        if not failure.get("ResourceStatusReason", "").endswith(" cancelled"):
+            return failure
+    if failures:
+        return failures[0]
+    return None
 
 
 def _format_failure(event: Item, reason_field: str) -> str:
@@ -206,7 +224,8 @@ def _format_progress(earlier: Sequence[Item], new: Sequence[Item]) -> list[str]:
     lines = [f"{event['StackName']}: {event['ResourceStatus']}" for event in new if _is_stack_event(event)]
     # The start of the operation precedes its resources.
     position = 0 if earlier else 1
-    if not _find_first_failure(earlier) and (failure := _find_first_failure(new)):
+    failure = _find_first_failure(new)
+    if failure and not _find_first_failure(earlier):
         lines.insert(position, f"  Failed: {_format_failure(failure, 'ResourceStatusReason')}")
     if (count := count_finished([*earlier, *new])) > count_finished(earlier):
         lines.insert(position, f"  Resources done: {count}")

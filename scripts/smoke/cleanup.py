@@ -80,7 +80,8 @@ class Cleanup:
         try:
             stack.delete()
         except StackFailed as error:
-            self.deletion = Result(Verdict.FAILS, str(error)) if is_complete else self.deletion
+            if is_complete:
+                self.deletion = Result(Verdict.FAILS, str(error))
             # Other resources wait for the failed ones. A custom resource fails if its function cannot start.
             rows = [row for row in stack.list_resources() if row["ResourceStatus"] == "DELETE_FAILED"]
             removable = [row["LogicalResourceId"] for row in rows if _can_skip(row["ResourceType"])]
@@ -96,12 +97,13 @@ class Cleanup:
             stack for stack in pages.search("StackSummaries") if stack["StackName"] in self.names.stacks
         ]
         self.was_found = bool(stacks)
-        skipped = {
-            (event["ResourceType"], event["PhysicalResourceId"])
-            for stack in stacks
-            for event in Stack(self.clients, stack["StackId"], self.progress.print_detail).list_events()
-            if event.get("PhysicalResourceId") and _may_remain(event)
-        }
+
+        skipped = set()
+        for stack in stacks:
+            for event in Stack(self.clients, stack["StackId"], self.progress.print_detail).list_events():
+                if event.get("PhysicalResourceId") and _may_remain(event):
+                    skipped.add((event["ResourceType"], event["PhysicalResourceId"]))
+
         # The bucket for access logs comes after those that log to it.
         for resource_type, physical_id in sorted(skipped, reverse=True):
             with self._record_failure(f"{resource_type} {physical_id}"):
@@ -159,7 +161,8 @@ def _can_skip(resource_type: str) -> bool:
 
 def _may_remain(event: Item) -> bool:
     """A key outlasts its deletion by a rollback. A subscription ends with its topic."""
-    resource_type, status = event.get("ResourceType", ""), event.get("ResourceStatus")
+    resource_type = event.get("ResourceType", "")
+    status = event.get("ResourceStatus")
     if resource_type == "AWS::SNS::Subscription" or resource_type.startswith("Custom::"):
         return False
     return status == "DELETE_SKIPPED" or (resource_type, status) == ("AWS::KMS::Key", "DELETE_COMPLETE")

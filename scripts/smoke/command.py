@@ -68,27 +68,43 @@ def smoke(target: str, run_id: str | None, yes: bool) -> None:
 
     Exits with 0 if all hold, 1 if one fails or something was not deleted, and 2 if one was not checked.
     """
-    clients, progress = Clients(), ProgressPrinter()
+    clients = Clients()
+    progress = ProgressPrinter()
     try:
-        names = RunNames() if run_id is None else RunNames(run_id)
+        if run_id is None:
+            names = RunNames()
+        else:
+            names = RunNames(run_id)
         click.echo(f"Account {clients.account_id}, region {clients.region}, as {clients.caller_arn}")
     except DriftwardenError as error:
         raise click.ClickException(str(error)) from error
-    deletion = f"This deletes the stacks {', '.join(names.stacks)}, with their buckets and key."
-    click.echo(deletion if run_id else _INTRODUCTION.format(names=names, result=RESULT, report=REPORT))
-    if clients.caller_arn.endswith(":root") and not run_id and target != "local":
-        click.echo(_ROOT_WARNING)
+
+    if run_id:
+        click.echo(f"This deletes the stacks {', '.join(names.stacks)}, with their buckets and key.")
+    else:
+        click.echo(_INTRODUCTION.format(names=names, result=RESULT, report=REPORT))
+        if clients.caller_arn.endswith(":root") and target != "local":
+            click.echo(_ROOT_WARNING)
     if not yes:
         click.confirm(f"Continue in account {clients.account_id}?", abort=True)
+
     cleanup = Cleanup(clients, names, progress)
-    if not run_id:
-        sys.exit(_run_test(SmokeRun(clients, names, target, progress), cleanup))
+    if run_id:
+        sys.exit(_run_cleanup(cleanup))
+    sys.exit(_run_test(SmokeRun(clients, names, target, progress), cleanup))
+
+
+def _run_cleanup(cleanup: Cleanup) -> int:
+    """Delete what an earlier run left behind, and return the exit status."""
     cleanup.run()
-    if not (cleanup.was_found or cleanup.failures):
+    if cleanup.failures:
+        return 1
+    if not cleanup.was_found:
         raise click.ClickException(
-            f"No stack of test {run_id} was found. Use the AWS_PROFILE and AWS_REGION that it ran with."
+            f"No stack of test {cleanup.names.run_id} was found. "
+            "Use the AWS_PROFILE and AWS_REGION that it ran with."
         )
-    sys.exit(1 if cleanup.failures else 0)
+    return 0
 
 
 def _run_test(run: SmokeRun, cleanup: Cleanup) -> int:
@@ -103,14 +119,16 @@ def _run_test(run: SmokeRun, cleanup: Cleanup) -> int:
             guard.is_armed = False
             cleanup.run()
         table = build_table(run.results | {"delete": cleanup.deletion})
+        location = "emulator" if run.is_emulated else "AWS"
         write_report(
             run.clients,
-            location="emulator" if run.is_emulated else "AWS",
+            location=location,
             table=table,
             transcript=progress.transcript,
             logged_errors=run.logged_errors,
             recordings=run.recordings,
         )
+
     progress.print_text(f"\n{format_table(table)}\n")
     if run.is_emulated:
         progress.print_text(_EMULATOR_WARNING)
@@ -118,7 +136,10 @@ def _run_test(run: SmokeRun, cleanup: Cleanup) -> int:
         progress.print_text("The cleanup is incomplete. See NOT DELETED above.")
     progress.print_text(f'Please read {RESULT}, then attach it to an issue of the kind "Smoke test result".')
     progress.print_text(f"{REPORT} is optional. It is long, and has the logs and what AWS answered.")
+
     verdicts = {row.verdict for row in table}
     if cleanup.failures or Verdict.FAILS in verdicts:
         return 1
-    return 2 if Verdict.NOT_CHECKED in verdicts else 0
+    if Verdict.NOT_CHECKED in verdicts:
+        return 2
+    return 0

@@ -53,7 +53,9 @@ def record_scan(caller: Clients, stack: str) -> dict[str, Any]:
     """Scan a stack with the caller's credentials. Return its `results` and the `calls`, not yet redacted."""
     clients = _RecordingClients(caller)
     results = scan_stack(clients, stack)
-    calls = list({json.dumps([call["operation"], call["request"]]): call for call in clients.calls}.values())
+    # Keep only the last response to a repeated request.
+    by_request = {json.dumps([call["operation"], call["request"]]): call for call in clients.calls}
+    calls = list(by_request.values())
     return {"stack": stack, "region": caller.region, "results": results, "calls": calls}
 
 
@@ -68,12 +70,16 @@ def scan_stack(clients: Clients, stack: str, only: Collection[str] = ()) -> dict
     state = replace(state, other_stacks=NO_OTHER_STACKS)
     settings = ScanSettings(strict=True, undeclared="drift")
     scanner = create_resource_scanner(state, clients, LiveResolver(clients), RateLimiter(), settings)
-    results = {}
+
+    results: dict[str, Any] = {}
     for record in select_resources(state, ResourceSelector(paths=dict.fromkeys(only, ()))):
         result = scanner.scan_resource(record)
         paths = sorted(format_path(result.mask_path(d)) for d in result.differences if not d.suppression)
         is_read = result.live is not None or result.differences
-        results[record.logical_id] = paths if is_read else None
+        if is_read:
+            results[record.logical_id] = paths
+        else:
+            results[record.logical_id] = None
     return results
 
 
@@ -92,4 +98,6 @@ def decode_object(fields: dict[str, Any]) -> Any:
     """The `object_hook` that undoes `encode`."""
     if "$timestamp" in fields:
         return datetime.fromisoformat(fields["$timestamp"])
-    return base64.b64decode(fields["$bytes"]) if "$bytes" in fields else fields
+    if "$bytes" not in fields:
+        return fields
+    return base64.b64decode(fields["$bytes"])

@@ -42,8 +42,10 @@ def redact_report(document: Any, account: str, caller_arn: str) -> Any:
         caller_arn: Its user, role and session names are also replaced outside ARNs, for example in tags.
     """
     redactor = Redactor()
-    for value in filter(None, map(os.environ.get, _CREDENTIAL_VARIABLES)):
-        redactor.add(value)
+    for variable in _CREDENTIAL_VARIABLES:
+        if value := os.environ.get(variable):
+            redactor.add(value)
+
     names = sorted(filter(None, caller_arn.split("/")[1:]), key=len, reverse=True)
     patterns = {
         account: ACCOUNT_PLACEHOLDER,
@@ -65,6 +67,8 @@ def redact_report(document: Any, account: str, caller_arn: str) -> Any:
             return [redact_value(item) for item in value]
         if isinstance(value, str) and _OPAQUE_FIELD.fullmatch(field):
             return hashlib.sha256(value.encode()).hexdigest()[:8]
-        return redact_text(value) if isinstance(value, str) else value
+        if not isinstance(value, str):
+            return value
+        return redact_text(value)
 
     return redact_value(redactor.redact(document))

@@ -20,18 +20,24 @@ def restrict_template(template: dict[str, Any], names: RunNames) -> dict[str, An
         DriftwardenError: The template has changed, so that a restriction would have no effect.
     """
     patterns = json.dumps([names.deployment, f"{names.sample}*"])
+    # Escaped like the JSON around it, without the enclosing quotes.
     include = json.dumps(f'"include":{patterns},')[1:-1]
     restricted: dict[str, Any] = json.loads(
         json.dumps(template).replace(_FLEET_START, _FLEET_START + include)
     )
+
     resources = restricted["Resources"]
     functions = [item for item in resources.values() if "FLEET_WRITER_ARN" in _get_variables(item)]
     machines = [item for item in resources.values() if r"\"discover\"" in json.dumps(item)]
-    if not (functions and machines and all(include in json.dumps(item) for item in (*functions, *machines))):
+    are_restricted = all(include in json.dumps(item) for item in (*functions, *machines))
+    if not functions or not machines or not are_restricted:
         raise DriftwardenError("The template cannot be limited to the samples. Update restrictions.py.")
-    role = resources[_get_variables(functions[0])["FLEET_WRITER_ARN"]["Fn::GetAtt"][0]]
+
+    writer_arn = _get_variables(functions[0])["FLEET_WRITER_ARN"]
+    role = resources[writer_arn["Fn::GetAtt"][0]]
     role["Properties"]["PermissionsBoundary"] = {"Ref": _BOUNDARY}
     resources[_BOUNDARY] = _build_boundary(names)
+
     for variables in map(_get_variables, resources.values()):
         if "PERSONAL_IDENTITIES" in variables:
             variables["PERSONAL_IDENTITIES"] = _build_personal_identities(names)

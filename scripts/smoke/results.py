@@ -54,21 +54,23 @@ class Row:
 
 def build_table(results: Mapping[str, Result]) -> list[Row]:
     """Return a row for each assumption, given the results by the name of the check."""
-    missing, rows = Result(Verdict.NOT_CHECKED, "The test ended before this check."), []
+    missing = Result(Verdict.NOT_CHECKED, "The test ended before this check.")
+    rows = []
     for number, (assumption, names) in enumerate(ASSUMPTIONS.items(), start=1):
         found = {name: results.get(name, missing) for name in names}
         verdict = min((result.verdict for result in found.values()), key=list(Verdict).index)
-        evidence = [
-            f"{name} ({result.verdict}): {result.evidence}" if len(names) > 1 else result.evidence
-            for name, result in found.items()
-        ]
+        if len(names) > 1:
+            evidence = [f"{name} ({result.verdict}): {result.evidence}" for name, result in found.items()]
+        else:
+            evidence = [result.evidence for result in found.values()]
         rows.append(Row(number=number, assumption=assumption, verdict=verdict, evidence=evidence))
     return rows
 
 
 def format_table(rows: Sequence[Row]) -> str:
     """Return the table as text for a terminal."""
-    lines, margin = [], " " * 17
+    lines = []
+    margin = " " * 17
     for row in rows:
         lines.append(f"{row.number:2}  {row.verdict.upper():11}  {row.assumption}")
         lines += (

@@ -5,12 +5,10 @@ A step runs once, when the first check needs it. If it fails, only the checks th
 
 from __future__ import annotations
 
-import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import wraps
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import get_error_code
@@ -23,7 +21,6 @@ from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.gate.client import PlanRecord
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.latest import load_latest_report
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from scripts.demo.walkthrough import Inbox, ProgressPrinter
 from scripts.install.installer import EMAIL_PARAMETER, plan_install
 from scripts.install.package import Package, build_package
@@ -37,6 +34,7 @@ from scripts.smoke.recording import record_scan
 from scripts.smoke.report import list_logged_errors
 from scripts.smoke.restrictions import restrict_template
 from scripts.smoke.results import Result, Verdict
+from scripts.smoke.steps import StepFailed, describe_error, step
 
 _WAIT_SECONDS: Final = 300
 """For a message, a log line or a changed value."""
@@ -56,35 +54,6 @@ _UNBREAKABLE_ON_EMULATOR: Final = {
     "lifecycle": "The emulator accepts any lifecycle rules.",
     "Cloud Control": "The emulator runs no Cloud Control handler.",
 }
-
-T = TypeVar("T")
-
-
-class StepFailed(DriftwardenError):
-    """A step that a check needs has failed."""
-
-
-def step(subject: str) -> Callable[[Callable[[SmokeRun], T]], Callable[[SmokeRun], T]]:
-    """Make a method run once. If it fails, this and every later call raise StepFailed about the subject."""
-
-    def decorate(method: Callable[[SmokeRun], T]) -> Callable[[SmokeRun], T]:
-        @wraps(method)
-        def run_once(run: SmokeRun) -> T:
-            if subject not in run.steps:
-                try:
-                    run.steps[subject] = method(run)
-                except StepFailed:
-                    raise
-                except Exception as error:
-                    run.steps[subject] = StepFailed(f"{subject} failed: {_describe_error(error)}")
-                    run.steps[subject].__cause__ = error
-            if isinstance(run.steps[subject], StepFailed):
-                raise run.steps[subject]
-            return cast("T", run.steps[subject])
-
-        return run_once
-
-    return decorate
 
 
 @dataclass(slots=True)
@@ -126,13 +95,15 @@ class SmokeRun:
 
     def _check_stack_events(self) -> None:
         def check_update() -> Result:
-            sample, expected = self._create_sample(), {"RetentionInDays": samples.UPDATED_RETENTION}
+            sample = self._create_sample()
+            expected = {"RetentionInDays": samples.UPDATED_RETENTION}
             sample.update()
             return events.check_event_properties(sample.stack.list_events(), "UPDATE_COMPLETE", expected)
 
         def check_import() -> Result:
             self.progress.print_step(f"Import a log group into the stack {self.names.imported}")
-            samples.import_log_group(stack := self._open_stack(self.names.imported))
+            stack = self._open_stack(self.names.imported)
+            samples.import_log_group(stack)
             expected = {"LogGroupName": stack.name}
             return events.check_event_properties(stack.list_events(), "IMPORT_COMPLETE", expected)
 
@@ -162,10 +133,9 @@ class SmokeRun:
         def check_own_stack() -> Result:
             self._run_fleet()
             report = self._load_report(stack.name)
-            is_usable = report and not report.during_deployment
-            return deployment_checks.check_own_scan(
-                report if report and is_usable else self._scan(stack.name)
-            )
+            if not report or report.during_deployment:
+                report = self._scan(stack.name)
+            return deployment_checks.check_own_scan(report)
 
         stack = self._open_stack(self.names.deployment)
         self._check("deploy", check_deploy)
@@ -182,14 +152,16 @@ class SmokeRun:
             return messages.check_alert(inbox, finding, _WAIT_SECONDS)
 
         def check_queue() -> Result:
-            record, read = self._revert(), self._create_sample().read_delay
+            record = self._revert()
+            read = self._create_sample().read_delay
             return reverts.check_reverted(record, "Queue", read, samples.DEPLOYED_DELAY, _WAIT_SECONDS)
 
         def check_filter() -> Result:
             self._edit_filter()
             if "Filter" not in self._find_edits():
                 return Result(Verdict.NOT_CHECKED, "The scanner did not find the edit of the metric filter.")
-            record, read = self._revert(), self._create_sample().read_pattern
+            record = self._revert()
+            read = self._create_sample().read_pattern
             return reverts.check_reverted(record, "Filter", read, samples.DEPLOYED_PATTERN, _WAIT_SECONDS)
 
         def check_identities() -> Result:
@@ -244,7 +216,7 @@ class SmokeRun:
         try:
             result = check()
         except Exception as error:
-            result = Result(Verdict.NOT_CHECKED, _describe_error(error))
+            result = Result(Verdict.NOT_CHECKED, describe_error(error))
         if self.is_emulated and result.verdict is Verdict.HOLDS and name in _UNBREAKABLE_ON_EMULATOR:
             result = Result(Verdict.NOT_CHECKED, f"{result.evidence} {_UNBREAKABLE_ON_EMULATOR[name]}")
         self.results[name] = result
@@ -256,7 +228,7 @@ class SmokeRun:
             self.progress.print_step(f"Record the responses of a scan of {stack}")
             self.recordings.append(record_scan(self.clients, stack))
         except Exception as error:
-            self.progress.print_detail(f"{stack} was not recorded. {_describe_error(error)}")
+            self.progress.print_detail(f"{stack} was not recorded. {describe_error(error)}")
 
     @step("Creating the sample stack")
     def _create_sample(self) -> samples.Sample:
@@ -281,9 +253,8 @@ class SmokeRun:
             TEMPLATE_PARAMETERS["regions"]: self.clients.region,
             TEMPLATE_PARAMETERS["revert"]: "yes",
         }
-        plan_install(self._open_stack(self.names.deployment), parameters).apply(
-            package, self.names.code_bucket
-        )
+        plan = plan_install(self._open_stack(self.names.deployment), parameters)
+        plan.apply(package, self.names.code_bucket)
         return describe_deployment(self.clients, self.names.deployment)
 
     @step("The first run")
@@ -386,14 +357,9 @@ class SmokeRun:
             WatchedStacks(deployment.reports, deployment), self._identify_stack(stack)
         )
         has_run = poll(lambda: "skipped" not in invoke_scanner(deployment, scanner), _WAIT_SECONDS)
-        if not (has_run and (report := self._load_report(stack))):
+        report = None
+        if has_run:
+            report = self._load_report(stack)
+        if not report:
             raise DriftwardenError(f"The scanner stored no report of {stack}.")
         return report
-
-
-def _describe_error(error: Exception) -> str:
-    """Return the message of an expected error. Any other is a bug, whose location helps."""
-    if isinstance(error, (DriftwardenError, *AWS_ERRORS)):
-        return str(error)
-    frame = traceback.extract_tb(error.__traceback__)[-1]
-    return f"{error!r} in {frame.filename}, line {frame.lineno}."

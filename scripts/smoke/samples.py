@@ -70,7 +70,8 @@ class Sample:
             return client.get_resource_request_status(RequestToken=token)["ProgressEvent"]
 
         poll(lambda: read_event()["OperationStatus"] not in ("PENDING", "IN_PROGRESS"), 300)
-        if (event := read_event())["OperationStatus"] != "SUCCESS":
+        event = read_event()
+        if event["OperationStatus"] != "SUCCESS":
             raise DriftwardenError(f"The edit is {event['OperationStatus']}: {event.get('StatusMessage')}")
 
     def upload_code(self, role: str) -> str:
@@ -110,7 +111,8 @@ class Sample:
 def import_log_group(stack: Stack) -> None:
     """Create a log group, and a stack that imports it as `Log`. Both have the same name."""
     stack.clients.retrying_client("logs").create_log_group(logGroupName=stack.name)
-    kind, identifier = "AWS::Logs::LogGroup", {"LogGroupName": stack.name}
+    kind = "AWS::Logs::LogGroup"
+    identifier = {"LogGroupName": stack.name}
     template = {"Resources": {"Log": {"Type": kind, "DeletionPolicy": "Delete", "Properties": identifier}}}
     resource = {"ResourceType": kind, "LogicalResourceId": "Log", "ResourceIdentifier": identifier}
     stack.create_by_import(json.dumps(template), [resource])
@@ -139,7 +141,8 @@ def list_principal_arns(caller_arn: str) -> list[str]:
     start, separator, session = caller_arn.partition(":assumed-role/")
     if not separator:
         return [caller_arn]
-    prefix, role = start.replace(":sts:", ":iam:"), session.partition("/")[0]
+    prefix = start.replace(":sts:", ":iam:")
+    role = session.partition("/")[0]
     # A comma in a name would split the list.
     return [f"{prefix}:role/{path}{role.replace(',', '?')}" for path in ("", "*/")]
 

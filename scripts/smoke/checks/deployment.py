@@ -98,10 +98,13 @@ def check_own_scan(report: ScanReport) -> Result:
         if not finding.suppression
     ]
     for resource in report.resources:
-        reasons = [resource.reason] if resource.cause else []
-        reasons += (gap.reason for gap in resource.gaps if gap.fixable)
-        problems += (f"{resource.logical_id}: {reason}" for reason in reasons)
+        if resource.cause:
+            problems.append(f"{resource.logical_id}: {resource.reason}")
+        problems.extend(f"{resource.logical_id}: {gap.reason}" for gap in resource.gaps if gap.fixable)
+
     summary = f"{report.summary.checked} of {report.summary.resources} resources were fully compared."
     if problems or report.exit_status:
         return Result(Verdict.FAILS, " ".join([summary, *problems, *report.warnings]))
-    return Result(Verdict.HOLDS if report.summary.checked else Verdict.NOT_CHECKED, summary)
+    if not report.summary.checked:
+        return Result(Verdict.NOT_CHECKED, summary)
+    return Result(Verdict.HOLDS, summary)

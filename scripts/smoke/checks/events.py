@@ -43,9 +43,10 @@ def check_event_history(clients: Clients, edit: Edit, seconds: float) -> Result:
 
     def has_appeared() -> bool:
         try:
-            return _look_up(clients, edit)[0] is not None
+            record, _ = _look_up(clients, edit)
         except EventHistoryError:
             return False  # The deployment shares the quota of two requests a second.
+        return record is not None
 
     poll(has_appeared, seconds - measure_age())
     record, is_complete = _look_up(clients, edit)
@@ -53,7 +54,9 @@ def check_event_history(clients: Clients, edit: Edit, seconds: float) -> Result:
         return Result(Verdict.NOT_CHECKED, "Event history has too many records to find the edit.")
     if record is None:
         return Result(Verdict.FAILS, f"{edit.operation} is not in event history after {measure_age():.0f} s.")
-    identity, event = record.get("userIdentity", {}), parse_write_event(record)
+
+    identity = record.get("userIdentity", {})
+    event = parse_write_event(record)
     found = f"{edit.operation} was in the history of {event.region} within {measure_age():.0f} s."
     # The name stays out of the evidence, which is meant to be published.
     if identity.get("arn") == clients.caller_arn and event.person:
@@ -65,20 +68,20 @@ def check_event_history(clients: Clients, edit: Edit, seconds: float) -> Result:
 
 def _look_up(clients: Clients, edit: Edit) -> tuple[Mapping[str, Any] | None, bool]:
     """Return the edit's record, if any, and whether all records of its time were read."""
-    since, until = (format_timestamp(edit.time + offset) for offset in (-_CLOCK_SKEW, _CLOCK_SKEW))
+    since = format_timestamp(edit.time - _CLOCK_SKEW)
+    until = format_timestamp(edit.time + _CLOCK_SKEW)
     records, is_complete = EventHistory(clients).list_writes(
         edit.resource.resource_type,
         clients.region,
         (since, until),
         names=get_resource_names(edit.resource.physical_id),
     )
-    matching = (
-        record
-        for record in records
-        if record.get("eventName") == edit.operation
-        if names_resource(record, edit.resource) and not is_invoked_by(record, "cloudformation")
-    )
-    return next(matching, None), is_complete
+    for record in records:
+        if record.get("eventName") != edit.operation:
+            continue
+        if names_resource(record, edit.resource) and not is_invoked_by(record, "cloudformation"):
+            return record, is_complete
+    return None, is_complete
 
 
 def check_author(clients: Clients, stack: str, *, code_hash: str, role: str, seconds: float) -> Result:
@@ -125,4 +128,8 @@ def check_event_properties(events: Sequence[Item], status: str, expected: Mappin
         is_right = all(str(json.loads(text).get(name)) == value for name, value in expected.items())
     except ValueError:
         is_right = False
-    return Result(Verdict.HOLDS if is_right else Verdict.FAILS, f"The {status} event has {text.strip()}")
+
+    evidence = f"The {status} event has {text.strip()}"
+    if is_right:
+        return Result(Verdict.HOLDS, evidence)
+    return Result(Verdict.FAILS, evidence)

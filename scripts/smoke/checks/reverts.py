@@ -25,7 +25,9 @@ def revert_findings(clients: Clients, names: RunNames, findings: Sequence[str]) 
     Raises:
         DriftwardenError: A role could not be assumed, or the request or the approval was refused.
     """
-    requester, approver = (_connect(clients, names, role) for role in (names.requester, names.approver))
+    requester = _connect(clients, names, names.requester)
+    approver = _connect(clients, names, names.approver)
+
     response = requester.request({"findings": list(findings)}, "smoke test")
     if response["outcome"] != "planned":
         raise DriftwardenError(f"No revert was planned: {response}")
@@ -40,12 +42,16 @@ def check_reverted(
     record: PlanRecord, logical_id: str, read: Callable[[], str], expected: str, seconds: float
 ) -> Result:
     """Check the result of one resource of a revert, and wait until `read` returns its deployed value."""
-    outcome = record.outcome
     if refused := [entry for entry in record.plan.plan.refused if entry.logical_id == logical_id]:
         return Result(Verdict.FAILS, f"The plan left out {logical_id}: {refused[0].reason}")
-    results = [entry for entry in (outcome.results if outcome else ()) if entry.logical_id == logical_id]
+
+    results = []
+    error = None
+    if record.outcome:
+        results = [entry for entry in record.outcome.results if entry.logical_id == logical_id]
+        error = record.outcome.error
     if not results:
-        cause = (outcome and outcome.error) or record.failure or f"the run is {record.status}"
+        cause = error or record.failure or f"the run is {record.status}"
         return Result(Verdict.NOT_CHECKED, f"Nothing was written to {logical_id}: {cause}")
     status = results[0].status
     # SQS can return the old value for a minute, which leaves a revert unconfirmed.

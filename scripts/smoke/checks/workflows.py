@@ -28,11 +28,13 @@ def check_maps(clients: Clients, execution: str) -> Result:
         return Result(Verdict.NOT_CHECKED, f"The run did not reach its maps. {_describe_failure(history)}")
     if not (outer := _describe_map_run(client, execution)):
         return Result(Verdict.FAILS, f"The map over regions read no item. {_describe_failure(history)}")
+
     children = poll(
         lambda: client.list_executions(mapRunArn=outer["mapRunArn"])["executions"], _LISTING_SECONDS
     )
     if not children:
         return Result(Verdict.NOT_CHECKED, "Step Functions lists no execution of the map over regions.")
+
     # The test has one region.
     child = children[0]["executionArn"]
     if not (inner := _describe_map_run(client, child)):
@@ -89,16 +91,21 @@ def check_identities(history: Sequence[dict[str, Any]], requester: str, approver
     if not (entered := _find_state_event(history, "Entered", "Identify")):
         return Result(Verdict.NOT_CHECKED, "The revert did not pass through the identity check.")
     exited = _find_state_event(history, "Exited", "Identify")
-    found = json.loads(exited["stateExitedEventDetails"]["output"]).get("identity") if exited else None
+    found = None
+    if exited:
+        found = json.loads(exited["stateExitedEventDetails"]["output"]).get("identity")
     if not (exited and found):
         return Result(Verdict.FAILS, f"The identity check did not pass. {_describe_failure(history)}")
+
     seconds = (exited["timestamp"] - entered["timestamp"]).total_seconds()
     is_right = f"/{requester}/" in found["requester"] and f"/{approver}/" in found["approver"]
-    return Result(
-        Verdict.HOLDS if is_right else Verdict.FAILS,
+    evidence = (
         f"After {seconds:.0f} s, CloudTrail named the requester {found['requester']} and the approver "
-        f"{found['approver']}. IAM users and Identity Center users were not tried.",
+        f"{found['approver']}. IAM users and Identity Center users were not tried."
     )
+    if is_right:
+        return Result(Verdict.HOLDS, evidence)
+    return Result(Verdict.FAILS, evidence)
 
 
 def _describe_map_run(client: Any, execution: str) -> dict[str, Any] | None:
@@ -109,13 +116,17 @@ def _describe_map_run(client: Any, execution: str) -> dict[str, Any] | None:
 
 
 def _find_state_event(history: Sequence[dict[str, Any]], kind: str, name: str) -> dict[str, Any] | None:
-    return next((e for e in history if e.get(f"state{kind}EventDetails", {}).get("name") == name), None)
+    for event in history:
+        if event.get(f"state{kind}EventDetails", {}).get("name") == name:
+            return event
+    return None
 
 
 def _describe_failure(history: Sequence[dict[str, Any]]) -> str:
     """Return the distinct errors. A retry repeats one."""
-    details = (
-        value for event in history for key, value in event.items() if key.endswith("FailedEventDetails")
-    )
-    causes = {item.get("error"): item.get("cause", "")[:1000] for item in details}
+    causes = {}
+    for event in history:
+        for key, details in event.items():
+            if key.endswith("FailedEventDetails"):
+                causes[details.get("error")] = details.get("cause", "")[:1000]
     return " ".join(f"{error}: {cause}" for error, cause in causes.items()) or "No error was recorded."
