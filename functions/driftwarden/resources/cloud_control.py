@@ -35,7 +35,7 @@ def _read(context: ResourceRead) -> Mapping[str, Any]:
     )
     properties: dict[str, Any] = json.loads(response["ResourceDescription"]["Properties"])
     tags = properties.get("Tags")
-    if isinstance(tags, list) and all(isinstance(t, dict) and "Key" in t for t in tags):
+    if isinstance(tags, list) and all(isinstance(tag, dict) and "Key" in tag for tag in tags):
         properties["Tags"] = tag_list(tags)
     return properties
 
@@ -47,7 +47,10 @@ def _patch_by_physical_id(update: ResourceUpdate) -> None:
 def _patch_by_primary_identifier(update: ResourceUpdate) -> None:
     """Revert a resource that was read through its service API, whose physical id may be another one."""
     schema = get_schema(update.record.resource_type)
-    _apply_patch(update, _build_identifier(update, schema.identifier if schema else ()))
+    names: Sequence[str] = ()
+    if schema:
+        names = schema.identifier
+    _apply_patch(update, _build_identifier(update, names))
 
 
 def _apply_patch(update: ResourceUpdate, identifier: str) -> None:
@@ -80,10 +83,18 @@ def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
 
 
 def _find_identifier_part(update: ResourceUpdate, name: str) -> Any:
-    response_values = (update.get(f"main.{api_name}") for api_name in (name, to_camel_case(name)))
-    sources = (update.live, update.read_context.properties, update.record.attributes)
-    candidates = (*(source.get(name, ABSENT) for source in sources), *response_values)
-    return next((found for found in candidates if isinstance(found, str) and found), ABSENT)
+    """Look for a part of the identifier in the properties, the attributes and then the main response."""
+    candidates = (
+        update.live.get(name),
+        update.read_context.properties.get(name),
+        update.record.attributes.get(name),
+        update.get(f"main.{name}"),
+        update.get(f"main.{to_camel_case(name)}"),
+    )
+    for candidate in candidates:
+        if isinstance(candidate, str) and candidate:
+            return candidate
+    return ABSENT
 
 
 def _send_patch(update: ResourceUpdate, identifier: str, document: Sequence[Mapping[str, Any]]) -> None:
@@ -99,6 +110,7 @@ def _send_patch(update: ResourceUpdate, identifier: str, document: Sequence[Mapp
         if error.code in _NOT_SUPPORTED:
             raise UpdateNotSupported(str(error), code=error.code) from error
         raise
+
     _wait_for_request(update, event)
 
 
@@ -113,12 +125,18 @@ def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
 
     if not update.poll(has_finished) or latest.get("OperationStatus") == "SUCCESS":
         return
-    code, message = latest.get("ErrorCode", ""), latest.get("StatusMessage", "")
+
+    code = latest.get("ErrorCode", "")
+    message = latest.get("StatusMessage", "")
     text = f"Cloud Control could not update it: {code or latest['OperationStatus']}"
     if action := find_denied_action(message):
         message = f"{message}. {advise_on_denied_write(action, message)}"
-    error = UpdateNotSupported if code == _NOT_UPDATABLE else UpdateFailed
-    raise error(f"{text} ({message})" if message else text, code=code)
+    if message:
+        text = f"{text} ({message})"
+
+    if code == _NOT_UPDATABLE:
+        raise UpdateNotSupported(text, code=code)
+    raise UpdateFailed(text, code=code)
 
 
 CLOUD_CONTROL_WRITE: Final = CustomWrite(

@@ -65,4 +65,4 @@ HANDLER_ACTIONS: Final[dict[str, tuple[str, ...]]] = {
     "AWS::WAFv2::IPSet": ("wafv2:UpdateIPSet",),
     "AWS::WAFv2::WebACL": ("wafv2:UpdateWebACL",),
 }
-"""By type. The role also gets the reads of these handlers, which is all that a type without actions lacks."""
+"""IAM actions by type. The role also gets the handlers' reads; a type with no actions needs only those."""

@@ -10,9 +10,16 @@ def list_write_only(schema: TypeSchema, reader: ResourceType | None) -> set[Sche
     """Return the schema's write-only paths, except those that a service `reader` returns at least in part."""
     if reader is None:
         return set(schema.write_only)
-    declared = [path.split(".") for path, prop in reader.properties.items() if not prop.unreadable_reason]
-    returned = {tuple(path[:length]) for path in declared for length in range(1, len(path) + 1)}
-    return set(schema.write_only) - returned - {(name,) for name in reader.readable_properties}
+
+    returned: set[SchemaPath] = {(name,) for name in reader.readable_properties}
+    for dotted_path, prop in reader.properties.items():
+        if prop.unreadable_reason:
+            continue
+        # A reader that returns `Code.ImageUri` also returns a part of `Code`.
+        path = tuple(dotted_path.split("."))
+        for length in range(1, len(path) + 1):
+            returned.add(path[:length])
+    return set(schema.write_only) - returned
 
 
 def list_covered(reader: ResourceType | None) -> frozenset[str] | None:

@@ -39,14 +39,16 @@ def get_declaration(type_name: str) -> ResourceType | None:
 
         return TYPES[type_name]
     module = _get_module_name(type_name)
-    return _load_types(module).get(type_name) if module else None
+    if not module:
+        return None
+    return _load_types(module).get(type_name)
 
 
 def select_reader(record: ResourceState) -> ResourceType:
     """Select the declaration used to read and update a resource.
 
     Args:
-        record: The resource's entry in cdkd state.
+        record: The resource's entry in the stack's state.
 
     Returns:
         The type's own declaration, or a Cloud Control declaration if the type has no service reader.
@@ -55,6 +57,7 @@ def select_reader(record: ResourceState) -> ResourceType:
     declaration = get_declaration(record.resource_type)
     if declaration and declaration.has_reader and record.provisioned_by != "cc-api":
         return declaration
+
     reader = replace(CLOUD_CONTROL_TYPE, name=record.resource_type)
     if declaration and not declaration.has_reader:
         return replace(
@@ -65,9 +68,14 @@ def select_reader(record: ResourceState) -> ResourceType:
 
 def get_read_formats(record: ResourceState) -> dict[str, int]:
     """Return the `read_formats` of a resource's type, plus those of Cloud Control if it is the reader."""
-    declaration, reader = get_declaration(record.resource_type), select_reader(record)
-    formats = Counter(declaration.read_formats if declaration else {})
-    return dict(formats if reader is declaration else formats + Counter(reader.read_formats))
+    declaration = get_declaration(record.resource_type)
+    reader = select_reader(record)
+    formats: Counter[str] = Counter()
+    if declaration:
+        formats.update(declaration.read_formats)
+    if reader is not declaration:
+        formats += Counter(reader.read_formats)
+    return dict(formats)
 
 
 def select_writer(record: ResourceState, name: str) -> ResourceType:
@@ -81,31 +89,41 @@ def select_writer(record: ResourceState, name: str) -> ResourceType:
 def get_update_handler(type_name: str) -> UpdateHandler:
     """Return the facts about a type's Cloud Control update handler. They are empty for most types."""
     declaration = get_declaration(type_name)
-    return declaration.update_handler if declaration else UpdateHandler()
+    if declaration:
+        return declaration.update_handler
+    return UpdateHandler()
 
 
 def get_declared_properties(type_name: str) -> Mapping[str, Prop]:
     """Return a type's property declarations by dotted path, whichever API reads or writes the resource."""
     declaration = get_declaration(type_name)
-    return declaration.properties if declaration else {}
+    if not declaration:
+        return {}
+    return declaration.properties
 
 
 def find_service_reader(type_name: str) -> ResourceType | None:
     """Return a type's declaration if it is read through its service API, otherwise None."""
     declaration = get_declaration(type_name)
-    return declaration if declaration and declaration.has_reader else None
+    if declaration and declaration.has_reader:
+        return declaration
+    return None
 
 
 def find_recreation(type_name: str) -> Recreation | None:
     """Return how a deleted resource of a type is put back, or None if it is not."""
     declaration = get_declaration(type_name)
-    return declaration.recreation if declaration else None
+    if not declaration:
+        return None
+    return declaration.recreation
 
 
 def find_parent_type(type_name: str) -> ParentType | None:
     """Return the declaration of a type that has children, or None."""
     declaration = get_declaration(type_name)
-    return declaration if isinstance(declaration, ParentType) else None
+    if isinstance(declaration, ParentType):
+        return declaration
+    return None
 
 
 def list_recorded_id_forms(type_name: str) -> list[str]:
@@ -129,8 +147,12 @@ def find_source_file(spec: ResourceType) -> str:
     if spec.name in WATCHED_CUSTOM_TYPES:
         return "resources/custom_resources.py"
     modules = _import_modules(_get_module_name(spec.name) or "")
-    name = next(module.__name__ for module in modules if any(v is spec for v in vars(module).values()))
-    return f"{name.removeprefix('driftwarden.').replace('.', '/')}.py"
+    module = next(module for module in modules if _declares(module, spec))
+    return module.__name__.removeprefix("driftwarden.").replace(".", "/") + ".py"
+
+
+def _declares(module: ModuleType, spec: ResourceType) -> bool:
+    return any(value is spec for value in vars(module).values())
 
 
 @cache
@@ -142,7 +164,9 @@ def list_service_modules() -> frozenset[str]:
 def _get_module_name(type_name: str) -> str | None:
     service = type_name.removeprefix("AWS::").partition("::")[0].lower()
     module = _MODULE_ALIASES.get(service, service)
-    return module if type_name.startswith("AWS::") and module in list_service_modules() else None
+    if type_name.startswith("AWS::") and module in list_service_modules():
+        return module
+    return None
 
 
 @cache
@@ -151,9 +175,11 @@ def _load_types(service: str) -> dict[str, ResourceType]:
     types: dict[str, ResourceType] = {}
     for module in _import_modules(service):
         for name, value in vars(module).items():
-            is_declaration = isinstance(value, ResourceType) and not name.startswith("_")
-            if is_declaration and types.setdefault(value.name, value) is not value:
+            if name.startswith("_") or not isinstance(value, ResourceType):
+                continue
+            if value.name in types and types[value.name] is not value:
                 raise ValueError(f"{module.__name__} declares {value.name} a second time")
+            types[value.name] = value
     return types
 
 

@@ -21,12 +21,16 @@ def parse_scalar(text: str, json_types: Collection[str]) -> Any:
     """Return the boolean or number in `text` if it has one of the JSON Schema types, and otherwise `text`."""
     if "boolean" in json_types and text.lower() in _BOOLEANS:
         return _BOOLEANS[text.lower()]
+
     parsed = number(text)
     if parsed is ABSENT or not math.isfinite(parsed):
         return text
+
     with suppress(ValueError):
         parsed = int(text)  # `number` rounds long integers.
-    return parsed if "number" in json_types or ("integer" in json_types and isinstance(parsed, int)) else text
+    if "number" in json_types or ("integer" in json_types and isinstance(parsed, int)):
+        return parsed
+    return text
 
 
 def convert_scalars(shape: Shape | None, value: Any) -> Any:
@@ -41,10 +45,14 @@ def convert_scalars(shape: Shape | None, value: Any) -> Any:
         return {key: convert_scalars(shape.value, item) for key, item in value.items()}
     if isinstance(shape, ListShape) and isinstance(value, list):
         return [convert_scalars(shape.member, item) for item in value]
-    return _convert_scalar(shape.type_name, value) if shape else value
+    if not shape:
+        return value
+    return _convert_scalar(shape.type_name, value)
 
 
 def _convert_scalar(kind: str, value: Any) -> Any:
     if isinstance(value, str):
         return parse_scalar(value, [_JSON_TYPES.get(kind, kind)])
-    return number.write(value) if kind == "string" and isinstance(value, int | float) else value
+    if kind == "string" and isinstance(value, int | float):
+        return number.write(value)
+    return value

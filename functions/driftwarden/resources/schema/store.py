@@ -73,6 +73,7 @@ def was_path_known(type_name: str, path: Sequence[str | int], schema_date: date)
     schema = get_schema(type_name)
     if schema is None:
         return False
+
     shape = schema.root
     for step in map(str, path):
         if step in shape.properties:

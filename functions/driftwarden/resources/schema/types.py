@@ -10,6 +10,7 @@ from typing import Any
 SchemaPath = tuple[str, ...]
 """Property names; `*` stands for any list position or map key."""
 
+_MAX_REFERENCE_DEPTH = 8
 _EMPTY: Mapping[str, Any] = {}
 
 
@@ -21,7 +22,7 @@ class Shape:
     definitions: Mapping[str, Any] = field(default_factory=dict)
 
     def _resolve_ref(self, node: Mapping[str, Any]) -> Mapping[str, Any]:
-        for _ in range(8):
+        for _ in range(_MAX_REFERENCE_DEPTH):
             name = node.get("ref")
             if name is None:
                 break
@@ -39,9 +40,10 @@ class Shape:
 
     def get_field(self, name: str) -> Shape:
         """Return the shape of the property or map value `name`; an empty shape if it is unknown."""
-        named = self.node.get("properties", _EMPTY).get(name)
-        found = self.node.get("map", _EMPTY) if named is None else named
-        return Shape(self._resolve_ref(found), self.definitions)
+        node = self.node.get("properties", _EMPTY).get(name)
+        if node is None:
+            node = self.node.get("map", _EMPTY)
+        return Shape(self._resolve_ref(node), self.definitions)
 
     @property
     def element(self) -> Shape:
@@ -56,7 +58,9 @@ class Shape:
     def json_types(self) -> tuple[str, ...]:
         """The allowed JSON types; empty if unspecified."""
         kind = self.node.get("type", ())
-        return (kind,) if isinstance(kind, str) else tuple(kind)
+        if isinstance(kind, str):
+            return (kind,)
+        return tuple(kind)
 
     @property
     def has_type_variants(self) -> bool:
@@ -109,7 +113,9 @@ class Shape:
     def get_introduction_date(self, name: str) -> date | None:
         """Return the date of the first bundled schemas with the property `name`. None if all had it."""
         text = self.node.get("since", _EMPTY).get(name)
-        return date.fromisoformat(text) if text else None
+        if not text:
+            return None
+        return date.fromisoformat(text)
 
     @property
     def documented_default(self) -> Any:

@@ -44,21 +44,32 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
 
     def find_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
         for target in stack.find_by_type("AWS::ApplicationAutoScaling::ScalableTarget"):
-            parts = (*target.physical_id.split("|"), "", "")
-            resource = target.properties.get("ResourceId", parts[0])
-            if target.properties.get("ScalableDimension", parts[1]) == dimension and owns(
-                record, str(resource)
-            ):
-                index = str(resource).partition("/index/")[2]
-                for low, high in _list_ranges(target):
-                    yield (low, high, MatchByField("IndexName", index)) if index else (low, high)
+            resource, target_dimension = _identify_target(target)
+            if target_dimension != dimension or not owns(record, resource):
+                continue
+
+            index_name = resource.partition("/index/")[2]
+            for low, high in _list_ranges(target):
+                if index_name:
+                    yield low, high, MatchByField("IndexName", index_name)
+                else:
+                    yield low, high
 
     return find_ranges
 
 
+def _identify_target(target: ResourceState) -> tuple[str, Any]:
+    """Return a target's resource id and dimension. Its physical id is `resource|dimension|namespace`."""
+    resource, _, rest = target.physical_id.partition("|")
+    dimension = rest.partition("|")[0]
+    declared = target.properties
+    return str(declared.get("ResourceId", resource)), declared.get("ScalableDimension", dimension)
+
+
 def _list_ranges(target: ResourceState) -> list[tuple[Any, Any]]:
     """Return a target's ranges. While dynamic scaling is suspended, capacity can only move to a bound."""
-    lows, highs = _list_bounds(target, "MinCapacity"), _list_bounds(target, "MaxCapacity")
+    lows = _list_bounds(target, "MinCapacity")
+    highs = _list_bounds(target, "MaxCapacity")
     flags = (
         get_path(target.properties, f"SuspendedState.DynamicScaling{way}Suspended") for way in ("In", "Out")
     )
@@ -141,19 +152,22 @@ _TARGET_CHILDREN = (
 
 def _list_bounds(target: ResourceState, name: str) -> list[Any]:
     """Return the declared value of a capacity bound, then the values that scheduled actions set."""
+    return [target.properties.get(name), *_list_scheduled_bounds(target, name)]
+
+
+def _list_scheduled_bounds(target: ResourceState, name: str) -> list[Any]:
     actions = list_or_empty(target.properties.get("ScheduledActions"))
-    return [
-        target.properties.get(name),
-        *(get_path(item, f"ScalableTargetAction.{name}") for item in actions),
-    ]
+    return [get_path(action, f"ScalableTargetAction.{name}") for action in actions]
 
 
 def _accept_scheduled(name: str) -> Controller:
     def is_scheduled(value: ControlledValue) -> bool:
         # The stack's copy of the target also has the actions that someone added.
-        targets = value.stack.find_by_type(value.record.resource_type)
-        same = (target for target in targets if target.logical_id == value.record.logical_id)
-        return any(str(value.actual) in map(str, _list_bounds(t, name)[1:]) for t in (value.record, *same))
+        bounds = _list_scheduled_bounds(value.record, name)
+        for target in value.stack.find_by_type(value.record.resource_type):
+            if target.logical_id == value.record.logical_id:
+                bounds += _list_scheduled_bounds(target, name)
+        return str(value.actual) in map(str, bounds)
 
     return accept_if(is_scheduled)
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -19,18 +19,18 @@ def is_bucket_selected(bucket: ResourceState, stack: SiblingLookup) -> bool:
     """Return whether a backup selection includes a bucket by ARN pattern or by tag."""
     arn = f"s3:::{bucket.physical_id}"
     for other in stack.find_by_type("AWS::Backup::BackupSelection"):
-        included, excluded, conditions = (
-            list_or_empty(get_path(other.properties, f"BackupSelection.{name}"))
-            for name in ("Resources", "NotResources", "ListOfTags")
-        )
-        is_tagged = any(
-            {"Key": get_path(item, "ConditionKey"), "Value": get_path(item, "ConditionValue")}
-            in list_or_empty(bucket.properties.get("Tags"))
-            for item in conditions
-        )
+        included = get_list(other.properties, "BackupSelection.Resources")
+        excluded = get_list(other.properties, "BackupSelection.NotResources")
+        conditions = get_list(other.properties, "BackupSelection.ListOfTags")
+        is_tagged = any(_has_tag(bucket, condition) for condition in conditions)
         if (is_tagged or _matches_any(arn, included)) and not _matches_any(arn, excluded):
             return True
     return False
+
+
+def _has_tag(bucket: ResourceState, condition: Any) -> bool:
+    tag = {"Key": get_path(condition, "ConditionKey"), "Value": get_path(condition, "ConditionValue")}
+    return tag in list_or_empty(bucket.properties.get("Tags"))
 
 
 def _matches_any(arn: str, patterns: list[Any]) -> bool:

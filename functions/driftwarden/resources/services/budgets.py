@@ -2,9 +2,18 @@
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import accept_if, get_setting
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE
 from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+
+
+def _is_adjusted_limit(value: ControlledValue) -> bool:
+    """Match the undeclared limit of an auto-adjusting or planned budget."""
+    if value.declared is not ABSENT:
+        return False
+    paths = ("Budget.AutoAdjustData", "Budget.PlannedBudgetLimits")
+    return any(get_setting(value.record, path) is not ABSENT for path in paths)
+
 
 BUDGET = ResourceType(
     name="AWS::Budgets::Budget",
@@ -12,15 +21,7 @@ BUDGET = ResourceType(
         "Budget.BudgetLimit": Prop(
             rewritten_reason="an auto-adjusting budget resets it each period",
             evidence="AutoAdjustData reference",
-            controlled_by=accept_if(
-                lambda value: (
-                    value.declared is ABSENT
-                    and any(
-                        get_setting(value.record, f"Budget.{name}") is not ABSENT
-                        for name in ("AutoAdjustData", "PlannedBudgetLimits")
-                    )
-                )
-            ),
+            controlled_by=accept_if(_is_adjusted_limit),
         ),
         "Budget.FilterExpression.And": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),
         "Budget.FilterExpression.Or": Prop(kind=ComparisonKind.SET, evidence="Expression reference"),

@@ -7,9 +7,10 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import map_items, pick, tag_list
+from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
@@ -22,17 +23,20 @@ _INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"
 
 def _convert_basic_selectors(response: Mapping[str, Any]) -> Any:
     """Return the basic event selectors, or ABSENT if the trail uses advanced ones instead."""
-    return ABSENT if response.get("AdvancedEventSelectors") else response.get("EventSelectors") or []
+    if response.get("AdvancedEventSelectors"):
+        return ABSENT
+    return response.get("EventSelectors") or []
 
 
 def _read_insights(context: ResourceRead) -> Any:
     """Read Insights selectors. cdkd does not capture EventCategories, so include it only if declared."""
-    declared = context.properties.get("InsightSelectors")
-    declares_categories = isinstance(declared, list) and any(
-        "EventCategories" in s for s in declared if isinstance(s, dict)
-    )
-    fields = pick("InsightType", "EventCategories") if declares_categories else pick("InsightType")
-    return map_items(fields)(context.get("insights", []))
+    declared = list_or_empty(context.properties.get("InsightSelectors"))
+    fields = ["InsightType"]
+    if any("EventCategories" in mapping_or_empty(selector) for selector in declared):
+        fields.append("EventCategories")
+
+    convert = pick(*fields)
+    return [convert(selector) for selector in context.get("insights", [])]
 
 
 def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:

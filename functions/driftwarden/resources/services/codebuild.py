@@ -132,22 +132,22 @@ def _preserve_uncaptured_fields(update: ResourceUpdate, request: dict[str, Any])
 
 
 def _merge_uncaptured(sent: Any, declared: Any, live: Any) -> Any:
+    """Add the uncaptured fields to a structure, or to each in a list. Declared values override live ones."""
     if isinstance(sent, list):
-        declared_by_id, live_by_id = (
-            {_get_identifier(entry): entry for entry in side} for side in (declared, live)
-        )
-        return [
-            _merge_uncaptured(
-                entry,
-                declared_by_id.get(_get_identifier(entry), {}),
-                live_by_id.get(_get_identifier(entry), {}),
-            )
-            for entry in sent
-        ]
-    kept = live if live.get("type") == sent.get("type") else {}
-    return {
-        name: side[name] for side in (kept, declared) for name in _UNCAPTURED_FIELDS if name in side
-    } | sent
+        declared_by_id = {_get_identifier(entry): entry for entry in declared}
+        live_by_id = {_get_identifier(entry): entry for entry in live}
+        merged = []
+        for entry in sent:
+            key = _get_identifier(entry)
+            merged.append(_merge_uncaptured(entry, declared_by_id.get(key, {}), live_by_id.get(key, {})))
+        return merged
+
+    uncaptured = {}
+    if live.get("type") == sent.get("type"):
+        uncaptured = {name: live[name] for name in _UNCAPTURED_FIELDS if name in live}
+
+    uncaptured |= {name: declared[name] for name in _UNCAPTURED_FIELDS if name in declared}
+    return uncaptured | sent
 
 
 def _get_identifier(entry: Mapping[str, Any]) -> Any:
@@ -161,10 +161,12 @@ def _update_webhook(update: ResourceUpdate) -> None:
     if not desired.get("Webhook"):
         update.call("DeleteWebhook", id_params, already_applied_codes=("ResourceNotFoundException",))
         return
+
     request = to_request_value(_WEBHOOK, desired)
     if not live.get("Webhook"):
         update.call("CreateWebhook", id_params | request)
         return
+
     request.pop("scopeConfiguration", None)
     update.call("UpdateWebhook", {**id_params, "buildType": "BUILD", "filterGroups": [], **request})
 

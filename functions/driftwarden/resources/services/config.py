@@ -38,7 +38,9 @@ CONFIG_RULE = ResourceType(
 def _read_recording(context: ResourceRead) -> Any:
     is_recording = context.get("main.recording", False)
     is_optional = str(context.properties.get("StartedOnCreate")).lower() == "false"
-    return ABSENT if is_optional and not is_recording else is_recording
+    if is_optional and not is_recording:
+        return ABSENT
+    return is_recording
 
 
 CONFIGURATION_RECORDER = ResourceType(

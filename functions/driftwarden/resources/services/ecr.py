@@ -12,7 +12,7 @@ from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
@@ -26,10 +26,11 @@ def _read_encryption(context: ResourceRead) -> dict[str, Any]:
     kind = context.get("main.encryptionConfiguration.encryptionType", "AES256")
     key = context.get("main.encryptionConfiguration.kmsKey", None)
     # cdkd does not capture the key of KMS_DSSE, so only a declared one has a value to be compared with.
-    has_baseline = kind == "KMS" or (
-        kind == "KMS_DSSE" and context.get("props.EncryptionConfiguration.KmsKey", None)
-    )
-    return {"EncryptionType": kind} | ({"KmsKey": key} if key and has_baseline else {})
+    declared_key = context.get("props.EncryptionConfiguration.KmsKey", None)
+    has_baseline = kind == "KMS" or (kind == "KMS_DSSE" and declared_key)
+    if key and has_baseline:
+        return {"EncryptionType": kind, "KmsKey": key}
+    return {"EncryptionType": kind}
 
 
 _LAMBDA_ACTIONS: Final = (
@@ -42,14 +43,19 @@ _LAMBDA_ACTIONS: Final = (
 
 
 def _is_lambda_pull_statement(statement: Any, account: str | None) -> bool:
-    actions, source = get_path(statement, "Action"), get_path(statement, "Condition.StringLike.aws:sourceArn")
-    return (
-        get_path(statement, "Sid") == "LambdaECRImageRetrievalPolicy"
-        and statement.get("Effect") == "Allow"
-        and statement.get("Principal") == {"Service": "lambda.amazonaws.com"}
-        and all(action in _LAMBDA_ACTIONS for action in list_or_empty(actions) or [actions])
-        and re.fullmatch(rf"arn:[\w-]+:lambda:[\w-]+:{account}:function:\S+", str(source)) is not None
-    )
+    if get_path(statement, "Sid") != "LambdaECRImageRetrievalPolicy":
+        return False
+    if statement.get("Effect") != "Allow":
+        return False
+    if statement.get("Principal") != {"Service": "lambda.amazonaws.com"}:
+        return False
+
+    actions = get_list(statement, "Action") or [statement.get("Action")]
+    if any(action not in _LAMBDA_ACTIONS for action in actions):
+        return False
+
+    source = get_path(statement, "Condition.StringLike.aws:sourceArn")
+    return re.fullmatch(rf"arn:[\w-]+:lambda:[\w-]+:{account}:function:\S+", str(source)) is not None
 
 
 def _resolve_lambda_pull_statement(value: ControlledValue) -> Any:
@@ -58,18 +64,24 @@ def _resolve_lambda_pull_statement(value: ControlledValue) -> Any:
     The function can be in any stack, or gone: Lambda never removes the statement. Only one that is limited to
     the repository's own account is expected (Lambda Developer Guide, "Amazon ECR permissions").
     """
-    expected, actual = json_document(value.expected), json_document(value.actual)
+    expected = json_document(value.expected)
+    actual = json_document(value.actual)
     statements = get_path(expected, "Statement")
-    known = [statements] if isinstance(statements, Mapping) else list_or_empty(statements)
-    added = [
-        statement
-        for statement in list_or_empty(get_path(actual, "Statement"))
-        if _is_lambda_pull_statement(statement, value.account_id)
-        and all(get_path(other, "Sid") != statement["Sid"] for other in known)
-    ]
+    if isinstance(statements, Mapping):
+        known = [statements]
+    else:
+        known = list_or_empty(statements)
+
+    known_ids = [get_path(statement, "Sid") for statement in known]
+    added = []
+    for statement in get_list(actual, "Statement"):
+        if _is_lambda_pull_statement(statement, value.account_id) and statement["Sid"] not in known_ids:
+            added.append(statement)
     if not added or value.expected is UNKNOWN:
         return value.expected
-    return {**(expected if known else actual), "Statement": [*known, *added]}
+    if not known:
+        return {**actual, "Statement": added}
+    return {**expected, "Statement": [*known, *added]}
 
 
 _MUTABILITY = Write("PutImageTagMutability", {"repositoryName": "{id}"}, style="whole")

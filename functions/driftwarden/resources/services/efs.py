@@ -217,6 +217,12 @@ FILE_SYSTEM = ParentType(
     ),
 )
 
+
+def _convert_posix_user(user: Mapping[str, Any]) -> Any:
+    convert = pick("Uid", "Gid", SecondaryGids=("SecondaryGids", non_empty()))
+    return convert(user) or ABSENT
+
+
 ACCESS_POINT = ResourceType(
     name="AWS::EFS::AccessPoint",
     attributes={"Arn": build_arn_template("elasticfilesystem", "access-point/{id}")},
@@ -234,10 +240,8 @@ ACCESS_POINT = ResourceType(
         "AccessPointTags": Prop(non_empty(tag_list), response_path="Tags", write=_TAGS),
         "ClientToken": Prop(),
         "FileSystemId": Prop(),
-        "PosixUser": Prop(
-            lambda user: non_empty()(pick("Uid", "Gid", SecondaryGids=("SecondaryGids", non_empty()))(user))
-        ),
-        "RootDirectory": Prop(lambda root: non_empty()(pick("Path", "CreationInfo")(root))),
+        "PosixUser": Prop(_convert_posix_user),
+        "RootDirectory": Prop(lambda root: pick("Path", "CreationInfo")(root) or ABSENT),
     },
 )
 

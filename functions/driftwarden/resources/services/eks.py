@@ -62,12 +62,21 @@ def _find_creator_entry(read: ChildRead) -> Child | None:
     """
     if str(read.get("props.AccessConfig.BootstrapClusterCreatorAdminPermissions")).lower() == "false":
         return None
+
     entries = sorted(_list_entries(read), key=lambda entry: entry["createdAt"])
-    oldest = next((e for e in entries if not (_is_service_entry(e, read) or _is_node_entry(e))), None)
-    origin = next((e for e in entries if _is_service_entry(e, read)), None) or read.fetch(_DESCRIBE_CLUSTER)
-    return (
-        oldest if origin and oldest and oldest["createdAt"] - origin["createdAt"] < _CREATION_TIME else None
-    )
+    service_entries = [entry for entry in entries if _is_service_entry(entry, read)]
+    user_entries = [entry for entry in entries if entry not in service_entries and not _is_node_entry(entry)]
+    if service_entries:
+        origin = service_entries[0]
+    else:
+        origin = read.fetch(_DESCRIBE_CLUSTER)
+    if not origin or not user_entries:
+        return None
+
+    oldest = user_entries[0]
+    if oldest["createdAt"] - origin["createdAt"] < _CREATION_TIME:
+        return oldest
+    return None
 
 
 def _is_implied_entry(entry: Child, read: ChildRead) -> bool:
@@ -77,12 +86,20 @@ def _is_implied_entry(entry: Child, read: ChildRead) -> bool:
 
 
 def _get_node_role(entry: Child) -> str:
-    return entry["principalArn"] if _is_node_entry(entry) else ""
+    if not _is_node_entry(entry):
+        return ""
+    return str(entry["principalArn"])
 
 
 def _describe_entry(entry: Child, read: ChildRead) -> Child:
     policies = read.fetch(_LIST_POLICIES, principalArn=entry["principalArn"])
     return {"accessPolicies": [pick("policyArn", "accessScope")(policy) for policy in policies]}
+
+
+def _get_removal_refusal(entry: Child) -> str:
+    if _is_node_entry(entry):
+        return "nodes with this role would leave the cluster"
+    return ""
 
 
 _ACCESS_ENTRIES = ChildCollection(
@@ -114,7 +131,7 @@ _ACCESS_ENTRIES = ChildCollection(
         Write("DeleteAccessEntry", {**_CLUSTER, "principalArn": "{child.principalArn}"}),
         ("{child.accessEntryArn}",),
         "the principal loses its access to the cluster",
-        refuse=lambda entry: "nodes with this role would leave the cluster" if _is_node_entry(entry) else "",
+        refuse=_get_removal_refusal,
         in_bulk=True,
     ),
 )

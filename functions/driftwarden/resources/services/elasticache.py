@@ -41,7 +41,9 @@ _BY_ARN: Final = {"ResourceName": "{ARN}"}
 
 def _get_active_topic(configuration: dict[str, Any]) -> Any:
     inactive = configuration.get("TopicStatus") == "inactive"
-    return ABSENT if inactive else configuration.get("TopicArn", ABSENT)
+    if inactive:
+        return ABSENT
+    return configuration.get("TopicArn", ABSENT)
 
 
 _TAG_WRITES: Final = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _BY_ARN)
@@ -68,13 +70,13 @@ _MODIFY = Write(
 
 
 def _list_reboots(record: ResourceState, stack: SiblingLookup) -> list[tuple[str, ...]]:
-    users = find_referrers(stack, CACHE_CLUSTER.name, "CacheParameterGroupName", record.physical_id)
-    clusters = [record] if record.resource_type == CACHE_CLUSTER.name else users
+    clusters = find_referrers(stack, CACHE_CLUSTER.name, "CacheParameterGroupName", record.physical_id)
+    if record.resource_type == CACHE_CLUSTER.name:
+        clusters = [record]
+
+    names = [cluster.physical_id for cluster in clusters] or ["CACHE_CLUSTER"]
     nodes = ("--cache-node-ids-to-reboot", "NODE_IDS")
-    return [
-        ("elasticache", "reboot-cache-cluster", "--cache-cluster-id", name, *nodes)
-        for name in [cluster.physical_id for cluster in clusters] or ["CACHE_CLUSTER"]
-    ]
+    return [("elasticache", "reboot-cache-cluster", "--cache-cluster-id", name, *nodes) for name in names]
 
 
 # Source: RebootCacheCluster reference.
@@ -210,11 +212,15 @@ def normalize_access_string(properties: Mapping[str, Any]) -> str:
     Guide, "Access strings").
     """
     words = str(properties.get("AccessString", "")).split()
-    first = next((number for number, word in enumerate(words) if word[0] in "+-"), len(words))
-    has_base_rule = words[first : first + 1] in (["-@all"], ["+@all"]) or {"allcommands", "nocommands"} & set(
-        words
-    )
-    return " ".join(words if has_base_rule else [*words[:first], "-@all", *words[first:]])
+    if "allcommands" in words or "nocommands" in words:
+        return " ".join(words)
+
+    command_rules = [word for word in words if word.startswith(("+", "-"))]
+    if not command_rules:
+        words.append("-@all")
+    elif command_rules[0] not in ("-@all", "+@all"):
+        words.insert(words.index(command_rules[0]), "-@all")
+    return " ".join(words)
 
 
 USER = ResourceType(
@@ -238,26 +244,28 @@ def _is_failover_node(value: ControlledValue) -> bool:
 def _get_initial_failover(live: Properties) -> Any:
     """Cluster mode and global datastores enable failover, and Valkey does so by default."""
     is_implied = live.get("ClusterMode") == "enabled" or live.get("Engine") == "valkey"
-    return UNKNOWN if is_implied or live.get("GlobalReplicationGroupId") else False
+    if is_implied or live.get("GlobalReplicationGroupId"):
+        return UNKNOWN
+    return False
 
 
 def _is_global_failover_setting(value: ControlledValue) -> bool:
     """Match failover that a declared global datastore enables on its members."""
-    return (
-        value.declared is ABSENT
-        and value.actual is True
-        and value.expected is False
-        and any(
-            refers_to(get_path(member, "ReplicationGroupId"), value.record)
-            for datastore in value.all_stacks.find_by_type("AWS::ElastiCache::GlobalReplicationGroup")
-            for member in list_or_empty(datastore.properties.get("Members"))
-        )
-    )
+    was_enabled = value.expected is False and value.actual is True
+    if value.declared is not ABSENT or not was_enabled:
+        return False
+
+    for datastore in value.all_stacks.find_by_type("AWS::ElastiCache::GlobalReplicationGroup"):
+        for member in list_or_empty(datastore.properties.get("Members")):
+            if refers_to(get_path(member, "ReplicationGroupId"), value.record):
+                return True
+    return False
 
 
 def _is_derived_node_count(value: ControlledValue) -> bool:
     """Match the undeclared total of shards and replicas, which are compared themselves."""
-    shards, replicas = (value.live.get(name) for name in ("NumNodeGroups", "ReplicasPerNodeGroup"))
+    shards = value.live.get("NumNodeGroups")
+    replicas = value.live.get("ReplicasPerNodeGroup")
     if value.declared is not ABSENT or not (isinstance(shards, int) and isinstance(replicas, int)):
         return False
     return bool(value.actual == shards * (replicas + 1))
@@ -265,14 +273,14 @@ def _is_derived_node_count(value: ControlledValue) -> bool:
 
 def _has_same_members(value: ControlledValue) -> bool:
     """Match a failover, which changes only the roles of the members."""
-    old_roles, new_roles = (
-        sorted(str(get_path(member, "Role")) for member in list_or_empty(side))
-        for side in (value.expected, value.actual)
-    )
-    before, after = (
-        [{**member, "Role": ""} for member in list_or_empty(side)] for side in (value.expected, value.actual)
-    )
-    return old_roles == new_roles and all(any(old.items() <= new.items() for new in after) for old in before)
+    old_roles = sorted(str(get_path(member, "Role")) for member in list_or_empty(value.expected))
+    new_roles = sorted(str(get_path(member, "Role")) for member in list_or_empty(value.actual))
+    before = [{**member, "Role": ""} for member in list_or_empty(value.expected)]
+    after = [{**member, "Role": ""} for member in list_or_empty(value.actual)]
+    if old_roles != new_roles:
+        return False
+    # A live member can have more fields than the expected one.
+    return all(any(old.items() <= new.items() for new in after) for old in before)
 
 
 GLOBAL_REPLICATION_GROUP = ResourceType(

@@ -20,20 +20,27 @@ CONFIGURATION_TEMPLATE = ResourceType(
 )
 
 
+_PLATFORM_NAME = re.compile(r"(?P<prefix>.*[v/])(?P<version>\d+\.\d+\.\d+)(?P<suffix> .*|)")
+"""A platform ARN, or a name such as `64bit Amazon Linux 2023 v4.0.1 running Python 3.11`."""
+
+
 def _is_managed_update(value: ControlledValue) -> bool:
     """Match a later version of the same platform branch, within the declared level of managed updates."""
     settings = list_or_empty(value.record.properties.get("OptionSettings"))
     options = {str(get_path(item, "OptionName")): str(get_path(item, "Value")).lower() for item in settings}
-    old, new = (
-        re.fullmatch(r"(.*[v/])(\d+\.\d+\.\d+)( .*|)", str(side)) for side in (value.expected, value.actual)
-    )
-    if (
-        options.get("ManagedActionsEnabled") != "true"
-        or not (old and new)
-        or old.group(1, 3) != new.group(1, 3)
-    ):
+    if options.get("ManagedActionsEnabled") != "true":
         return False
-    return is_later_version(old[2], new[2], fixed_parts=2 if options.get("UpdateLevel") == "patch" else 1)
+
+    old = _PLATFORM_NAME.fullmatch(str(value.expected))
+    new = _PLATFORM_NAME.fullmatch(str(value.actual))
+    if not old or not new:
+        return False
+    if old["prefix"] != new["prefix"] or old["suffix"] != new["suffix"]:
+        return False
+
+    if options.get("UpdateLevel") == "patch":
+        return is_later_version(old["version"], new["version"], fixed_parts=2)
+    return is_later_version(old["version"], new["version"], fixed_parts=1)
 
 
 _PLATFORM = Prop(

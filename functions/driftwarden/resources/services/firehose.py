@@ -32,19 +32,17 @@ def _convert_s3(description: Mapping[str, Any]) -> dict[str, Any]:
 
 def _convert_extended_s3(description: Mapping[str, Any]) -> dict[str, Any]:
     extended: dict[str, Any] = _drop_empty_objects(pick(*_EXTENDED, S3BackupMode="S3BackupMode")(description))
-    backup = description.get("S3BackupDescription")
     result = _convert_s3(description) | {name: {} for name in _EXTENDED} | extended
-    return result | {"S3BackupConfiguration": _convert_s3(backup) if backup else {}}
+    result["S3BackupConfiguration"] = {}
+    if backup := description.get("S3BackupDescription"):
+        result["S3BackupConfiguration"] = _convert_s3(backup)
+    return result
 
 
 def _convert_search_destination(description: Mapping[str, Any]) -> dict[str, Any]:
     """Convert an OpenSearch or Splunk destination, dropping the VpcId that Firehose adds."""
-    result = {
-        name: field_value
-        for name, field_value in description.items()
-        if name != "VpcConfigurationDescription"
-    }
-    vpc = description.get("VpcConfigurationDescription", {})
+    result = dict(description)
+    vpc = result.pop("VpcConfigurationDescription", {})
     result["VpcConfiguration"] = {name: field_value for name, field_value in vpc.items() if name != "VpcId"}
     cleaned: dict[str, Any] = _drop_empty_objects(result)
     return cleaned
@@ -105,16 +103,15 @@ def _convert_backup(description: Mapping[str, Any], declared: Mapping[str, Any])
 
     cdkd captures them under Firehose's names, or not at all.
     """
-    found: dict[str, Any] = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _convert_s3))(
-        description
-    )
+    convert = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _convert_s3))
+    found = convert(description)
     return {name: value for name, value in found.items() if name in declared}
 
 
 def _build_destination_reader(kind: str) -> Callable[[ResourceRead], Any]:
     def read(context: ResourceRead) -> Any:
         described = context.get("main.Destinations.0", {})
-        found = next((k for k in _DESTINATIONS if f"{k}DestinationDescription" in described), None)
+        found = next((name for name in _DESTINATIONS if f"{name}DestinationDescription" in described), None)
         if found != kind:
             return ABSENT
         description = described[f"{kind}DestinationDescription"]

@@ -123,7 +123,9 @@ def _is_update_complete(update: ResourceUpdate) -> bool:
 def _drop_unprovisioned_amount(block: Mapping[str, Any]) -> Mapping[str, Any]:
     """Keep only the mode unless it is USER_PROVISIONED, the one mode that accepts an amount."""
     mode = {name: block[name] for name in ("Mode", "SizingMode") if name in block}
-    return mode if mode and "USER_PROVISIONED" not in mode.values() else block
+    if mode and "USER_PROVISIONED" not in mode.values():
+        return mode
+    return block
 
 
 _ALIASING: Final = ("FILE_SYSTEM_ALIAS_ASSOCIATION", "FILE_SYSTEM_ALIAS_DISASSOCIATION")

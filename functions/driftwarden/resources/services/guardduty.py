@@ -41,15 +41,24 @@ def _is_member(read: ChildRead) -> bool:
 
 def _build_collection(name: str, kind: str, key: str, effect: str) -> ChildCollection:
     """Declare what hides findings. `kind` is its name in operations, and `key` identifies an item."""
-    listing, details = list_call(f"List{kind}s", _DETECTOR, f"{key}s"), Call(f"Get{kind}", _DETECTOR)
+    listing = list_call(f"List{kind}s", _DETECTOR, f"{key}s")
+    details = Call(f"Get{kind}", _DETECTOR)
+
+    def list_children(read: ChildRead) -> list[Child]:
+        identifiers = read.fetch(listing)
+        if not identifiers or _is_member(read):
+            return []
+
+        children: list[Child] = []
+        for identifier in identifiers:
+            params = {key: identifier}
+            children.append(dict(read.fetch(details, **params)) | params)
+        return children
+
     return ChildCollection(
         name=name,
         calls=(listing, details, _GET_ADMINISTRATOR),
-        list_children=lambda read: [
-            dict(read.fetch(details, **{key: item}), **{key: item})
-            for item in read.fetch(listing)
-            if not _is_member(read)
-        ],
+        list_children=list_children,
         identity=key,
         omit=("CreatedAt", "Rank", "UpdatedAt", "Version"),
         declared_by=(
@@ -82,16 +91,23 @@ def _use_features_only(model: Model, stored: Properties) -> None:
     features = index_by("Name", model.get("Features"))
     if not features:
         return
+
     for path, name in _DATA_SOURCE_FEATURES.items():
         is_enabled = get_path(model, path)
         if is_enabled not in (ABSENT, get_path(stored, path)):
             status = "ENABLED" if is_enabled else "DISABLED"
             features[name] = {**features.get(name, {}), "Name": name, "Status": status}
-    old, new = "EKS_RUNTIME_MONITORING", "RUNTIME_MONITORING"
+
+    old = "EKS_RUNTIME_MONITORING"
+    new = "RUNTIME_MONITORING"
     if old in features and new in features:
         before = index_by("Name", stored.get("Features"))
         changed = {name for name in (old, new) if features[name] != before.get(name)}
-        del features[new if changed == {old} or features[old].get("Status") == "ENABLED" else old]
+        if changed == {old} or features[old].get("Status") == "ENABLED":
+            del features[new]
+        else:
+            del features[old]
+
     model["Features"] = list(features.values())
     drop_fields(model, "DataSources")
 

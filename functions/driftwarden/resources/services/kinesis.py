@@ -38,7 +38,9 @@ def _read_shard_count(context: ResourceRead) -> object:
     # cdkd captures the length of this page: at most 100 shards, including those closed by resharding. Only
     # a declared count can overrule that capture, so an undeclared one must be counted the same way.
     listed = len(context.get("main.Shards", []))
-    return context.get("summary.OpenShardCount", listed) if "ShardCount" in context.properties else listed
+    if "ShardCount" not in context.properties:
+        return listed
+    return context.get("summary.OpenShardCount", listed)
 
 
 def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
@@ -50,27 +52,36 @@ def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tu
 def _read_encryption(context: ResourceRead) -> dict[str, Any]:
     key = context.get("main.KeyId")
     kind = {"EncryptionType": context.get("main.EncryptionType", "NONE")}
-    return kind if key is ABSENT else kind | {"KeyId": key}
+    if key is ABSENT:
+        return kind
+    return kind | {"KeyId": key}
 
 
 def _set_encryption(update: ResourceUpdate) -> None:
     """Start or stop encryption. Starting it again changes the key."""
     desired, live = update.get_values("StreamEncryption", {})
-    encryption = desired if desired.get("EncryptionType", "NONE") != "NONE" else live
-    request = {
-        **update.fill(_BY_NAME),
-        "EncryptionType": "KMS",
-        "KeyId": encryption.get("KeyId", _AWS_MANAGED_KEY),
-    }
-    update.call("StartStreamEncryption" if encryption is desired else "StopStreamEncryption", request)
+    if desired.get("EncryptionType", "NONE") == "NONE":
+        operation = "StopStreamEncryption"
+        key = live.get("KeyId", _AWS_MANAGED_KEY)
+    else:
+        operation = "StartStreamEncryption"
+        key = desired.get("KeyId", _AWS_MANAGED_KEY)
+
+    update.call(operation, {**update.fill(_BY_NAME), "EncryptionType": "KMS", "KeyId": key})
     update.wait(_is_active)
 
 
 def _set_shard_count(update: ResourceUpdate) -> None:
     """Scale in steps: one request can at most double or halve the count (UpdateShardCount reference)."""
-    target, count = int(update.desired["ShardCount"]), update.get("summary.OpenShardCount", None)
+    target = int(update.desired["ShardCount"])
+    count = update.get("summary.OpenShardCount", None)
     while count != target:
-        count = min(max(target, (count + 1) // 2), count * 2) if count else target
+        if not count:
+            count = target
+        elif target > count:
+            count = min(target, count * 2)
+        else:
+            count = max(target, (count + 1) // 2)
         update.call(
             "UpdateShardCount",
             {**update.fill(_BY_NAME), "ScalingType": "UNIFORM_SCALING", "TargetShardCount": count},
@@ -92,7 +103,9 @@ _ALL_METRICS: Final = (
 def _expand_metrics(metrics: Any) -> set[str]:
     """Replace `ALL` with the names that Kinesis lists for it."""
     names = list_or_empty(metrics)
-    return set(_ALL_METRICS if "ALL" in names else names)
+    if "ALL" in names:
+        return set(_ALL_METRICS)
+    return set(names)
 
 
 def _resolve_metrics(value: ControlledValue) -> Any:
@@ -100,8 +113,12 @@ def _resolve_metrics(value: ControlledValue) -> Any:
     expected = list_or_empty(value.expected)
     if "ALL" in list_or_empty(value.actual):
         is_complete = "ALL" in expected or all(name in expected for name in _ALL_METRICS)
-        return value.actual if is_complete else value.expected
-    return list(_ALL_METRICS) if "ALL" in expected else value.expected
+        if is_complete:
+            return value.actual
+        return value.expected
+    if "ALL" in expected:
+        return list(_ALL_METRICS)
+    return value.expected
 
 
 def _set_metrics(update: ResourceUpdate) -> None:

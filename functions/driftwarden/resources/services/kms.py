@@ -50,7 +50,9 @@ def _get_initial_policy(live: Mapping[str, Any]) -> Any:
     """
     statements = get_value(live, ("KeyPolicy", "Statement"))
     principals = [get_value(item, ("Principal",)) for item in list_or_empty(statements) or [statements]]
-    return UNKNOWN if all(map(_ACCOUNT_PRINCIPAL.fullmatch, iter_strings(principals))) else ABSENT
+    if all(map(_ACCOUNT_PRINCIPAL.fullmatch, iter_strings(principals))):
+        return UNKNOWN
+    return ABSENT
 
 
 def _should_be_enabled(update: ResourceUpdate) -> bool:
@@ -62,8 +64,10 @@ def _set_rotation(update: ResourceUpdate) -> None:
     """Enable or disable rotation. The period can be set only through EnableKeyRotation."""
     key = {"KeyId": update.id}
     if update.get_desired("EnableKeyRotation") is True:
-        days = update.desired.get("RotationPeriodInDays")
-        update.call("EnableKeyRotation", {**key, "RotationPeriodInDays": int(days)} if days else key)
+        request: dict[str, Any] = dict(key)
+        if days := update.desired.get("RotationPeriodInDays"):
+            request["RotationPeriodInDays"] = int(days)
+        update.call("EnableKeyRotation", request)
     elif "EnableKeyRotation" in update.drifted:
         update.call("DisableKeyRotation", key)
 
@@ -95,6 +99,7 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
         return grantee == "AWS Internal" or grantee.endswith(
             (".amazonaws.com", ".amazonaws.com.cn", ".aws.internal")
         )
+
     constraints = grant.get("Constraints", {})
     context = {
         **constraints.get("EncryptionContextSubset", {}),
@@ -103,6 +108,7 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
     has_service_context = any(key.startswith("aws:") for key in context)
     if read.account not in grantee.split(":"):
         return has_service_context and bool(_DELETED_ROLE_SESSION.fullmatch(grantee))
+
     is_service_role = any(
         marker in grantee for marker in ("aws:ec2-infrastructure", ":role/aws-service-role/")
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import (
     AccountListing,
@@ -64,11 +64,14 @@ def _has_retention(update: ResourceUpdate) -> bool:
 
 
 def _expires_sooner(desired: Any, live: Any) -> bool:
-    forever = float("inf")
-    desired_days, live_days = (
-        forever if days is ABSENT else float(days or forever) for days in (desired, live)
-    )
-    return desired_days < live_days
+    return _parse_retention(desired) < _parse_retention(live)
+
+
+def _parse_retention(days: Any) -> float:
+    """Return a retention period in days. Without one, log events never expire."""
+    if days is ABSENT or not days:
+        return float("inf")
+    return float(days)
 
 
 _ASSOCIATE_KMS_KEY = Write("AssociateKmsKey", {"logGroupName": "{id}"})
@@ -89,11 +92,9 @@ _TAGS = TagWrite("TagResource", "UntagResource", {"resourceArn": _get_log_group_
 def _get_filter_names(record: ResourceState) -> list[str]:
     """Return the filter's name. The two filter types put it at different positions in their ids."""
     name = record.properties.get("FilterName")
-    return (
-        [name]
-        if name
-        else [part for part in record.physical_id.split("|") if part != record.properties.get("LogGroupName")]
-    )
+    if name:
+        return [name]
+    return [part for part in record.physical_id.split("|") if part != record.properties.get("LogGroupName")]
 
 
 _FILTER = {"logGroupName": "{id}", "filterName": "{child.filterName}"}
@@ -147,6 +148,13 @@ _LOG_GROUP_CHILDREN = (
         ),
     ),
 )
+
+
+def _get_initial_retention(live: Properties) -> Any:
+    if live.get("LogGroupClass") == "DELIVERY":
+        return UNKNOWN
+    return ABSENT
+
 
 LOG_GROUP = ParentType(
     name="AWS::Logs::LogGroup",
@@ -248,7 +256,7 @@ LOG_GROUP = ParentType(
         ),
         "RetentionInDays": Prop(
             empty=0,
-            initial_value=lambda live: UNKNOWN if live.get("LogGroupClass") == "DELIVERY" else ABSENT,
+            initial_value=_get_initial_retention,
             evidence="hashicorp/terraform-provider-aws#42657: only the service sets it in the Delivery class",
             write=(_RETENTION, _DELETE_RETENTION),
             warn=RevertWarning(

@@ -21,25 +21,31 @@ def _accept_scheduled_resize(name: str) -> Controller:
     def is_scheduled(value: ControlledValue) -> bool:
         if str(value.actual) == str(value.expected):
             return False  # Looking up other stacks reads the state bucket.
-        resizes = (
-            get_path(action.properties, "TargetAction.ResizeCluster")
-            for action in value.all_stacks.find_by_type("AWS::Redshift::ScheduledAction")
-            if str(action.properties.get("Enable")).lower() != "false"
-        )
-        return any(
-            refers_to(get_path(resize, "ClusterIdentifier"), value.record)
-            and str(get_path(resize, name)) == str(value.actual)
-            for resize in resizes
-        )
+
+        for action in value.all_stacks.find_by_type("AWS::Redshift::ScheduledAction"):
+            if str(action.properties.get("Enable")).lower() == "false":
+                continue
+            resize = get_path(action.properties, "TargetAction.ResizeCluster")
+            is_this_cluster = refers_to(get_path(resize, "ClusterIdentifier"), value.record)
+            if is_this_cluster and str(get_path(resize, name)) == str(value.actual):
+                return True
+        return False
 
     return accept_if(is_scheduled)
 
 
 def _list_reboots(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, ...]]:
-    users = find_referrers(stack, CLUSTER.name, "ClusterParameterGroupName", record.physical_id)
-    clusters = [record] if record.resource_type == CLUSTER.name else users
+    clusters = find_referrers(stack, CLUSTER.name, "ClusterParameterGroupName", record.physical_id)
+    if record.resource_type == CLUSTER.name:
+        clusters = [record]
     for name in [cluster.physical_id for cluster in clusters] or ["CLUSTER"]:
         yield "redshift", "reboot-cluster", "--cluster-identifier", name
+
+
+def _can_change_zone(value: ControlledValue) -> bool:
+    if value.is_enabled("AvailabilityZoneRelocation") or value.is_enabled("MultiAZ"):
+        return True
+    return bool(get_setting(value.record, "AvailabilityZoneRelocationStatus") == "enabled")
 
 
 # Source: ModifyCluster reference.
@@ -61,13 +67,7 @@ CLUSTER = ResourceType(
             default=1, inherited_from=("SnapshotIdentifier",), evidence="CreateCluster reference"
         ),
         "AvailabilityZone": Prop(
-            controlled_by=accept_if(
-                lambda value: (
-                    value.is_enabled("AvailabilityZoneRelocation")
-                    or value.is_enabled("MultiAZ")
-                    or get_setting(value.record, "AvailabilityZoneRelocationStatus") == "enabled"
-                )
-            ),
+            controlled_by=accept_if(_can_change_zone),
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ClusterType": Prop(

@@ -26,7 +26,9 @@ def _build_bucket_arn(context: ResourceRead) -> Any:
 def _parse_location(context: ResourceRead) -> Any:
     """Extract the zone id from a bucket name such as `name--use1-az4--x-s3`."""
     parts = context.id.split("--")
-    return parts[-2] if len(parts) == _NAME_PARTS and parts[-1] == "x-s3" else ABSENT
+    if len(parts) == _NAME_PARTS and parts[-1] == "x-s3":
+        return parts[-2]
+    return ABSENT
 
 
 _NAME_PARTS: Final = 3
@@ -34,6 +36,12 @@ _NAME_PARTS: Final = 3
 
 def _build_call_if_declared(operation: str, name: str, result_path: str, action: str, *codes: str) -> Call:
     return build_bucket_call(operation, name, result_path, codes, when=stack_expects(name), action=action)
+
+
+def _read_data_redundancy(context: ResourceRead) -> Any:
+    if context.id.endswith("--x-s3"):
+        return "SingleAvailabilityZone"
+    return ABSENT
 
 
 _lifecycle: Final = wrap_items("Rules", rules.lifecycle_rule)
@@ -93,9 +101,7 @@ DIRECTORY_BUCKET = ResourceType(
             response_path="BucketEncryption",
         ),
         "BucketName": Prop(read=lambda context: context.id),
-        "DataRedundancy": Prop(
-            read=lambda context: "SingleAvailabilityZone" if context.id.endswith("--x-s3") else ABSENT
-        ),
+        "DataRedundancy": Prop(read=_read_data_redundancy),
         "InventoryConfigurations": Prop(
             map_items(rules.inventory),
             response_path="InventoryConfigurations",

@@ -9,7 +9,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.converters import map_items, pick, wrap_in
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
-from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
 
@@ -21,7 +22,9 @@ _TABLE_IN_ARN: Final = "/table/"
 
 def _validate_bucket_arn(text: str) -> Any:
     """Return the ARN, or ABSENT for a malformed one, which the service would report as not found."""
-    return text if text.startswith("arn:") and ":bucket/" in text else ABSENT
+    if text.startswith("arn:") and ":bucket/" in text:
+        return text
+    return ABSENT
 
 
 def _convert_tags(tags: dict[str, str]) -> list[dict[str, str]]:
@@ -48,26 +51,24 @@ def _build_bucket_setting_call(setting: str, name: str, result_path: str = "") -
 def _build_maintenance_converter(job: str, **settings: str) -> Callable[[Any], dict[str, Any]]:
 
     def read(value: dict[str, Any]) -> dict[str, Any]:
-        status = {"Status": value["status"].capitalize()} if value.get("status") else {}
-        return {**status, **pick(**settings)((value.get("settings") or {}).get(job) or {})}
+        result = {}
+        if status := value.get("status"):
+            result["Status"] = status.capitalize()
+        job_settings = mapping_or_empty(get_path(value, f"settings.{job}"))
+        return {**result, **pick(**settings)(job_settings)}
 
     return read
 
 
-_replication = pick(
-    Role="role",
-    Rules=(
-        "rules",
-        map_items(
-            pick(
-                Destinations=(
-                    "destinations",
-                    map_items(pick(DestinationTableBucketARN="destinationTableBucketARN")),
-                )
-            )
-        ),
-    ),
-)
+def _convert_metrics(configuration: dict[str, Any]) -> dict[str, str]:
+    if configuration.get("id"):
+        return {"Status": "Enabled"}
+    return {"Status": "Disabled"}
+
+
+_destination = pick(DestinationTableBucketARN="destinationTableBucketARN")
+_replication_rule = pick(Destinations=("destinations", map_items(_destination)))
+_replication = pick(Role="role", Rules=("rules", map_items(_replication_rule)))
 
 
 TABLE_BUCKET = ResourceType(
@@ -97,7 +98,7 @@ TABLE_BUCKET = ResourceType(
             pick(KMSKeyArn="kmsKeyArn", SSEAlgorithm="sseAlgorithm"), response_path="EncryptionConfiguration"
         ),
         "MetricsConfiguration": Prop(
-            lambda found: {"Status": "Enabled" if found.get("id") else "Disabled"},
+            _convert_metrics,
             response_path="MetricsConfiguration",
         ),
         "ReplicationConfiguration": Prop(_replication, response_path="ReplicationConfiguration"),
@@ -119,7 +120,9 @@ def _build_namespace_request(context: ResourceRead) -> Any:
     if len(context.parts) != _NAMESPACE_PARTS or not all(context.parts):
         return ABSENT
     arn = _validate_bucket_arn(context.parts[0])
-    return arn if arn is ABSENT else {"tableBucketARN": arn, "namespace": context.parts[1]}
+    if arn is ABSENT:
+        return arn
+    return {"tableBucketARN": arn, "namespace": context.parts[1]}
 
 
 NAMESPACE = ResourceType(
@@ -140,9 +143,12 @@ def _build_table_request(context: ResourceRead) -> Any:
         return {"tableArn": context.id}
     if len(context.parts) < _TABLE_PARTS:
         return ABSENT
+
     bucket, namespace, name = context.parts[:_TABLE_PARTS]
     arn = _validate_bucket_arn(bucket)
-    return arn if arn is ABSENT else {"tableBucketARN": arn, "namespace": namespace, "name": name}
+    if arn is ABSENT:
+        return arn
+    return {"tableBucketARN": arn, "namespace": namespace, "name": name}
 
 
 def _add_table_identity(response: Any, context: ResourceRead) -> Any:

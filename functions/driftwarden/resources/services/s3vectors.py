@@ -16,10 +16,13 @@ _NOT_FOUND: Final = ("NotFoundException", "ResourceNotFoundException", "NoSuchVe
 
 
 def _convert_encryption(config: Any) -> Any:
-    kind, key = config.get("sseType"), config.get("kmsKeyArn")
+    kind = config.get("sseType")
+    key = config.get("kmsKeyArn")
     if not kind:
         return ABSENT
-    return {"SseType": kind, "KmsKeyArn": key} if kind == "aws:kms" and key else {"SseType": kind}
+    if kind == "aws:kms" and key:
+        return {"SseType": kind, "KmsKeyArn": key}
+    return {"SseType": kind}
 
 
 def _read_tags(context: ResourceRead) -> Any:

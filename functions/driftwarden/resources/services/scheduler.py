@@ -37,14 +37,18 @@ def _get_declared_group(context: ResourceRead) -> Any:
 def _read_group(context: ResourceRead) -> Any:
     """Return the group name, omitting the default group unless the template declares it."""
     group = context.get("main.GroupName")
-    return ABSENT if group == _DEFAULT_GROUP and "GroupName" not in context.properties else group
+    if group == _DEFAULT_GROUP and "GroupName" not in context.properties:
+        return ABSENT
+    return group
 
 
 def _build_update_params(context: ResourceRead) -> Any:
     """Identify the schedule and resend ActionAfterCompletion, which UpdateSchedule would reset."""
     schedule = {"Name": context.id, "GroupName": context.get("main.GroupName", _DEFAULT_GROUP)}
     after = context.get("main.ActionAfterCompletion")
-    return schedule if after is ABSENT else {**schedule, "ActionAfterCompletion": after}
+    if after is ABSENT:
+        return schedule
+    return {**schedule, "ActionAfterCompletion": after}
 
 
 def _has_started(schedule: Properties) -> bool:

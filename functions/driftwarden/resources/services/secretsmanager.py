@@ -33,8 +33,9 @@ def _get_keys_by_region(replicas: Iterable[Mapping[str, Any]] | None) -> dict[st
 def _is_msk_policy(_: ResourceState, policy: Child) -> bool:
     """Match the policy that Amazon MSK attaches to a secret that is associated with a cluster."""
     return all(
-        (statement.get("Effect"), statement.get("Principal"), str(statement.get("Action")).lower())
-        == ("Allow", {"Service": "kafka.amazonaws.com"}, "secretsmanager:getsecretvalue")
+        statement.get("Effect") == "Allow"
+        and statement.get("Principal") == {"Service": "kafka.amazonaws.com"}
+        and str(statement.get("Action")).lower() == "secretsmanager:getsecretvalue"
         for statement in policy["Statement"]
     )
 

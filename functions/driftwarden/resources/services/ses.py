@@ -1,7 +1,9 @@
 """Amazon SES."""
 
 from driftwarden.resources.spec.children import (
+    Child,
     ChildCollection,
+    ChildRead,
     ParentType,
     Removal,
     parse_policy,
@@ -35,14 +37,20 @@ CONFIGURATION_SET = ResourceType(
 
 
 _GET_POLICIES = Call("GetEmailIdentityPolicies", {"EmailIdentity": "{id}"}, result_path="Policies")
+
+
+def _list_policies(read: ChildRead) -> list[Child]:
+    policies: list[Child] = []
+    for name, text in dict(read.fetch(_GET_POLICIES)).items():
+        for policy in parse_policy(text):
+            policies.append({**policy, "PolicyName": name})
+    return policies
+
+
 _POLICIES = ChildCollection(
     name="IdentityPolicies",
     calls=(_GET_POLICIES,),
-    list_children=lambda read: [
-        {**policy, "PolicyName": name}
-        for name, text in dict(read.fetch(_GET_POLICIES)).items()
-        for policy in parse_policy(text)
-    ],
+    list_children=_list_policies,
     identity="PolicyName",
     created_by="CreateEmailIdentityPolicy",
     effect="An added policy changes who can send email as this identity",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.children import (
     DeclaredBy,
     ParentType,
@@ -51,6 +51,12 @@ def _build_fifo_prop(name: str, unset: str) -> Prop:
     """Declare an attribute that standard queues may return but never accept."""
     read = read_only_if("FifoQueue", "true", name, "")
     return Prop(read=read, write=_FIFO_THROUGHPUT, serialize=as_is, unset=unset)
+
+
+def _get_initial_managed_encryption(live: Properties) -> Any:
+    if not live or live.get("KmsMasterKeyId"):
+        return UNKNOWN
+    return True
 
 
 _ATTRIBUTES = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
@@ -136,7 +142,7 @@ QUEUE = ParentType(
             flag,
             write=_ATTRIBUTES,
             unset=True,
-            initial_value=lambda live: UNKNOWN if live.get("KmsMasterKeyId") or not live else True,
+            initial_value=_get_initial_managed_encryption,
             earlier_defaults=(False,),
             evidence="recorded responses: on for new queues, and off for those from before late 2022",
         ),
@@ -183,8 +189,10 @@ QUEUE = ParentType(
 
 def _list_policy_queues(context: ResourceRead) -> list[str]:
     """Return all queue URLs. cdkd's physical id may name only the first."""
-    declared = context.get("props.Queues", [])
-    return declared if len(declared) > 1 else context.id.split(",")
+    declared: list[str] = context.get("props.Queues", [])
+    if len(declared) > 1:
+        return declared
+    return context.id.split(",")
 
 
 def _read_policy(context: ResourceRead) -> dict[str, Any]:
@@ -198,6 +206,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
             policies[url] = response.get("Attributes", {}).get("Policy")
     if not any(policies.values()):
         raise ResourceDeletedError
+
     copies = {
         format_target("queue", url): json_document(policy or EMPTY_POLICY) for url, policy in policies.items()
     }

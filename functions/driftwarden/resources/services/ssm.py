@@ -13,8 +13,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import json_document, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sources import BUG_REPORT
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
@@ -59,12 +58,15 @@ def _serialize_policies(value: Any) -> str:
 
 def _is_distributed_image(value: ControlledValue) -> bool:
     """Match an image id in a parameter that an Image Builder distribution updates after each build."""
-    return re.fullmatch(r"ami-[0-9a-f]+", str(value.actual)) is not None and any(
-        get_path(parameter, "ParameterName") == value.record.physical_id
-        for other in value.all_stacks.find_by_type("AWS::ImageBuilder::DistributionConfiguration")
-        for distribution in list_or_empty(other.properties.get("Distributions"))
-        for parameter in list_or_empty(get_path(distribution, "SsmParameterConfigurations"))
-    )
+    if not re.fullmatch(r"ami-[0-9a-f]+", str(value.actual)):
+        return False
+
+    for other in value.all_stacks.find_by_type("AWS::ImageBuilder::DistributionConfiguration"):
+        for distribution in get_list(other.properties, "Distributions"):
+            for parameter in get_list(distribution, "SsmParameterConfigurations"):
+                if get_path(parameter, "ParameterName") == value.record.physical_id:
+                    return True
+    return False
 
 
 _TAGS = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _PARAMETER)
@@ -143,7 +145,9 @@ PARAMETER = ResourceType(
         ),
         "Type": Prop(
             write=_PUT,
-            refuse=RevertWarning("the value of a SecureString is not read", lambda *both: _ENCRYPTED in both),
+            refuse=RevertWarning(
+                "the value of a SecureString is not read", lambda desired, live: _ENCRYPTED in (desired, live)
+            ),
         ),
         "Value": Prop(
             write=_PUT,

@@ -24,7 +24,9 @@ _ALL_STREAMS: Final = ":*"
 
 def _convert_destination(value: dict[str, Any]) -> dict[str, Any]:
     arn = get_path(value, "cloudWatchLogsLogGroup.logGroupArn")
-    return {} if arn in (ABSENT, "") else {"CloudWatchLogsLogGroup": {"LogGroupArn": arn}}
+    if arn in (ABSENT, ""):
+        return {}
+    return {"CloudWatchLogsLogGroup": {"LogGroupArn": arn}}
 
 
 def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:

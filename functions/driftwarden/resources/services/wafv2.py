@@ -15,7 +15,7 @@ from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import SiblingLookup, mapping_or_empty
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
@@ -39,29 +39,30 @@ def _parse_web_acl_arn(context: ResourceRead) -> Any:
 
 
 def _get_scope(context: ResourceRead) -> str:
-    return "CLOUDFRONT" if ":global/webacl/" in context.id else "REGIONAL"
+    if ":global/webacl/" in context.id:
+        return "CLOUDFRONT"
+    return "REGIONAL"
 
 
 def _read_rules(context: ResourceRead) -> list[dict[str, Any]]:
     declared = context.get("props.Rules", [])
-    rules = context.get("main.Rules", [])
-    return [
-        {
-            **rule,
-            "Statement": _convert_statement(rule["Statement"], get_path(declared, f"{index}.Statement")),
-        }
-        if "Statement" in rule
-        else rule
-        for index, rule in enumerate(rules)
-    ]
+    rules = []
+    for index, live_rule in enumerate(context.get("main.Rules", [])):
+        rule = dict(live_rule)
+        if "Statement" in rule:
+            declared_statement = get_path(declared, f"{index}.Statement")
+            rule["Statement"] = _convert_statement(rule["Statement"], declared_statement)
+        rules.append(rule)
+    return rules
 
 
 def _convert_statement(statement: Mapping[str, Any], declared: Any) -> dict[str, Any]:
     """Convert a statement to CloudFormation's format. `declared` is its template counterpart."""
-    result = {}
+    result = dict(statement)
     for kind, body in statement.items():
-        convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
-        result[kind] = convert(body, get_path(declared, kind)) if isinstance(body, Mapping) else body
+        if isinstance(body, Mapping):
+            convert: _StatementConverter = _CONVERTERS.get(kind, _convert_nested)
+            result[kind] = convert(body, get_path(declared, kind))
     return result
 
 
@@ -72,8 +73,8 @@ def _convert_nested(body: Mapping[str, Any], declared: Any) -> dict[str, Any]:
             result[name] = _convert_statement(result[name], get_path(declared, name))
     if "Statements" in result:
         result["Statements"] = [
-            _convert_statement(s, get_path(declared, f"Statements.{i}"))
-            for i, s in enumerate(result["Statements"])
+            _convert_statement(statement, get_path(declared, f"Statements.{index}"))
+            for index, statement in enumerate(result["Statements"])
         ]
     return result
 
@@ -86,15 +87,21 @@ def _convert_byte_match(body: Mapping[str, Any], declared: Any) -> dict[str, Any
     """Convert the search bytes to text or base64, whichever the template uses."""
     result = {name: value for name, value in body.items() if name != "SearchString"}
     data = body.get("SearchString")
-    return result if data is None else result | _convert_search_string(data, declared)
+    if data is None:
+        return result
+    return result | _convert_search_string(data, declared)
 
 
 def _convert_search_string(data: bytes, declared: Any) -> dict[str, str]:
-    encoded, plain = get_path(declared, "SearchStringBase64"), get_path(declared, "SearchString")
+    encoded = get_path(declared, "SearchStringBase64")
+    plain = get_path(declared, "SearchString")
     if isinstance(encoded, str):
-        return {"SearchStringBase64": encoded if _decode_base64(encoded) == data else _encode_base64(data)}
+        if _decode_base64(encoded) == data:
+            return {"SearchStringBase64": encoded}
+        return {"SearchStringBase64": _encode_base64(data)}
     if isinstance(plain, str) and plain.encode() == data:
         return {"SearchString": plain}
+
     try:
         return {"SearchString": data.decode()}
     except UnicodeDecodeError:
@@ -142,13 +149,16 @@ def _match_shield_rule(record: ResourceState, _: SiblingLookup) -> Iterator[Any]
 
     def is_shield_rule(rule: Any) -> bool:
         reference = get_path(rule, "Statement.RuleGroupReferenceStatement")
-        fields = [item for item in reference.values() if item] if isinstance(reference, Mapping) else []
-        group = _SHIELD_GROUP.search(str(fields[0])) if len(fields) == 1 else None
-        if (
-            group is None
-            or group["owner"] == group["customer"]
-            or f":{group['owner']}:" in record.physical_id
-        ):
+        # Shield sets only the group's ARN, and no overrides.
+        fields = [item for item in mapping_or_empty(reference).values() if item]
+        if len(fields) != 1:
+            return False
+
+        group = _SHIELD_GROUP.search(str(fields[0]))
+        if group is None:
+            return False
+        # Anyone can give a group this name, but Shield's group is in another account.
+        if group["owner"] == group["customer"] or f":{group['owner']}:" in record.physical_id:
             return False
         return rule.get("Priority") == _SHIELD_PRIORITY and get_path(rule, "OverrideAction.Count") is ABSENT
 
@@ -157,7 +167,9 @@ def _match_shield_rule(record: ResourceState, _: SiblingLookup) -> Iterator[Any]
 
 def _build_web_acl_arn(acl: DeployedResource) -> str:
     """Build the ARN from CloudFormation's id, `name|id|scope`."""
-    scope = "global" if acl.fill("{id.2}") == "CLOUDFRONT" else "regional"
+    scope = "regional"
+    if acl.fill("{id.2}") == "CLOUDFRONT":
+        scope = "global"
     return acl.fill(build_arn_template("wafv2", scope + "/webacl/{id.0}/{id.1}"))
 
 
@@ -165,10 +177,14 @@ def _choose_search_strings(model: Model, stored: Properties) -> None:
     """Keep one of the two forms in which AWS returns a search string. Only Base64 preserves binary data."""
     returned = [match.get("SearchStringBase64") for match in find_objects(stored, "ByteMatchStatement")]
     for match in find_objects(model, "ByteMatchStatement"):
-        text, encoded = match.get("SearchString"), match.get("SearchStringBase64")
+        text = match.get("SearchString")
+        encoded = match.get("SearchStringBase64")
         if text is not None and encoded is not None:
             is_outdated = encoded in returned and b64decode(encoded).decode(errors="replace") != text
-            del match["SearchStringBase64" if is_outdated else "SearchString"]
+            if is_outdated:
+                del match["SearchStringBase64"]
+            else:
+                del match["SearchString"]
 
 
 _HANDLER: Final = UpdateHandler(

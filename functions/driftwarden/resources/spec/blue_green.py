@@ -12,9 +12,10 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 
+_RULE_FIELDS: Final = ("ProductionListenerRule", "TestListenerRule")
 _TARGET_FIELDS: Final = ("TargetGroupArn", "ForwardConfig")
 
 
@@ -27,7 +28,13 @@ class TargetGroupPair:
 
     def contains(self, arn: Any) -> bool:
         """Return whether the target group with this ARN is one of the two."""
-        return isinstance(arn, str) and any(name in self.groups for name in (arn, *arn.split("/")[1:2]))
+        if not isinstance(arn, str):
+            return False
+        if arn in self.groups:
+            return True
+        # CodeDeploy uses the name in `arn:...:targetgroup/NAME/ID`.
+        segments = arn.split("/")
+        return len(segments) > 1 and segments[1] in self.groups
 
 
 def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
@@ -36,39 +43,32 @@ def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
         for balancer in list_or_empty(service.properties.get("LoadBalancers")):
             config = get_path(balancer, "AdvancedConfiguration")
             if isinstance(config, Mapping):
-                yield TargetGroupPair(
-                    [balancer.get("TargetGroupArn"), config.get("AlternateTargetGroupArn")],
-                    [
-                        config[name]
-                        for name in ("ProductionListenerRule", "TestListenerRule")
-                        if name in config
-                    ],
-                )
+                groups = [balancer.get("TargetGroupArn"), config.get("AlternateTargetGroupArn")]
+                rules = [config[name] for name in _RULE_FIELDS if name in config]
+                yield TargetGroupPair(groups, rules)
+
     for group in stack.find_by_type("AWS::CodeDeploy::DeploymentGroup"):
-        for pair in list_or_empty(get_path(group.properties, "LoadBalancerInfo.TargetGroupPairInfoList")):
-            routes = (get_path(pair, f"{kind}TrafficRoute.ListenerArns") for kind in ("Prod", "Test"))
-            yield TargetGroupPair(
-                [get_path(item, "Name") for item in list_or_empty(get_path(pair, "TargetGroups"))],
-                [arn for route in routes for arn in list_or_empty(route)],
-            )
+        for pair in get_list(group.properties, "LoadBalancerInfo.TargetGroupPairInfoList"):
+            names = [get_path(item, "Name") for item in get_list(pair, "TargetGroups")]
+            production = get_list(pair, "ProdTrafficRoute.ListenerArns")
+            test = get_list(pair, "TestTrafficRoute.ListenerArns")
+            yield TargetGroupPair(names, production + test)
 
 
 def resolve_forward_action(value: ControlledValue) -> Any:
     """Return the expected listener action, updated with any blue/green shift between its target groups."""
-    before, after = _list_targets(value.expected), _list_targets(value.actual)
+    before = _list_targets(value.expected)
+    after = _list_targets(value.actual)
     if not before or all(str(get_path(target, "Weight")) == "0" for target in after):
         return value.expected
-    if before == after or (len(before) == len(after) == 1 and _get_arn(before[0]) == _get_arn(after[0])):
-        stacks = [value.stack]  # Traffic has not moved, so do not load other stacks.
-    else:
-        stacks = [value.stack, value.other_stacks]
-    if not any(
-        _is_routed(value.record, pair)
-        and all(pair.contains(_get_arn(target)) for target in (*before, *after))
-        for stack in stacks
-        for pair in find_target_group_pairs(stack)
-    ):
+
+    stacks = [value.stack]
+    # Other stacks are loaded only if traffic has moved.
+    if not _has_same_targets(before, after):
+        stacks.append(value.other_stacks)
+    if not _switches_between(value.record, [*before, *after], stacks):
         return value.expected
+
     action = {key: item for key, item in value.expected.items() if key not in _TARGET_FIELDS}
     action |= {key: item for key, item in value.actual.items() if key in _TARGET_FIELDS}
     stickiness = get_path(value.expected, "ForwardConfig.TargetGroupStickinessConfig")
@@ -86,6 +86,22 @@ def is_other_group_of_pair(value: ControlledValue) -> bool:
     )
 
 
+def _has_same_targets(before: list[Any], after: list[Any]) -> bool:
+    if len(before) == len(after) == 1:
+        # The weight of a single target has no effect.
+        return bool(_get_arn(before[0]) == _get_arn(after[0]))
+    return before == after
+
+
+def _switches_between(record: ResourceState, targets: list[Any], stacks: list[SiblingLookup]) -> bool:
+    """Return whether all targets belong to one pair that is declared for this listener or rule."""
+    for stack in stacks:
+        for pair in find_target_group_pairs(stack):
+            if _is_routed(record, pair) and all(pair.contains(_get_arn(target)) for target in targets):
+                return True
+    return False
+
+
 def _is_routed(record: ResourceState, pair: TargetGroupPair) -> bool:
     """Return whether the listener or rule switches between the pair's target groups.
 
@@ -100,9 +116,12 @@ def _is_routed(record: ResourceState, pair: TargetGroupPair) -> bool:
 
 
 def _list_targets(action: Any) -> list[Any]:
-    arn = get_path(action, "TargetGroupArn")
-    weighted = list_or_empty(get_path(action, "ForwardConfig.TargetGroups"))
-    return weighted or ([] if arn is ABSENT else [{"TargetGroupArn": arn}])
+    if weighted := get_list(action, "ForwardConfig.TargetGroups"):
+        return weighted
+    arn = _get_arn(action)
+    if arn is ABSENT:
+        return []
+    return [{"TargetGroupArn": arn}]
 
 
 def _get_arn(target: Any) -> Any:

@@ -1,4 +1,8 @@
-"""Declarations for the policies and child resources that can be attached to a resource."""
+"""Declarations for the policies and child resources that can be attached to a resource.
+
+For example, a KMS key is a parent, and its aliases are one collection of children. An alias that no stack
+declares is an addition, which a scan reports and a revert can remove.
+"""
 
 from __future__ import annotations
 
@@ -98,7 +102,9 @@ class Removal:
     @property
     def writes(self) -> tuple[Write, ...]:
         """The requests in the order in which they are sent."""
-        return (self.prepare, self.write) if self.prepare else (self.write,)
+        if self.prepare:
+            return self.prepare, self.write
+        return (self.write,)
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,7 +178,9 @@ class ChildCollection:
     @property
     def writes(self) -> tuple[Write, ...]:
         """The requests of a removal; empty if additions are only reported."""
-        return () if isinstance(self.removal, str) else self.removal.writes
+        if isinstance(self.removal, str):
+            return ()
+        return self.removal.writes
 
     def identify(self, child: Child, key: str | Callable[[Child], str] = "") -> str:
         """Return the string that identifies a child within its parent, or "" if it needs none.
@@ -182,7 +190,11 @@ class ChildCollection:
             key: A field name or function to use instead of `identity`.
         """
         key = key or self.identity
-        return key(child) if callable(key) else str(child[key]) if key else ""
+        if callable(key):
+            return key(child)
+        if not key:
+            return ""
+        return str(child[key])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -220,7 +232,9 @@ def parse_resource_name(reference: str) -> str:
     if reference.startswith("arn:"):
         reference = re.split(r"[:/]", reference.split(":", 5)[-1], maxsplit=1)[-1]
     reference = re.sub(r"^\d{12}:function:", "", reference)  # Lambda accepts a partial ARN.
-    return reference if "|" in reference else reference.partition(":")[0].removesuffix(".")
+    if "|" in reference:
+        return reference
+    return reference.partition(":")[0].removesuffix(".")
 
 
 def list_call(operation: str, params: Mapping[str, Any], result_path: str, *empty_codes: str) -> Call:
@@ -265,11 +279,17 @@ def pair_sets(*paths: str, camel_case: bool = False, default: str = "") -> Value
 
     def pair(properties: Properties, child: Child) -> Iterator[tuple[Any, Any]]:
         for path in paths:
-            live_path = re.sub(r"\b[A-Z]", lambda letter: letter[0].lower(), path) if camel_case else path
-            declared, live = list_values(properties, path), list_values(child, live_path)
+            live_path = path
+            if camel_case:
+                live_path = re.sub(r"\b[A-Z]", lambda letter: letter[0].lower(), path)
+            declared = list_values(properties, path)
+            live = list_values(child, live_path)
             # A whole list or object can be unknown, and then has no fields to select.
             whole = properties.get(str(parse_path(path)[0]))
-            yield (whole if declared != live and is_hidden(whole) else declared), live
+            if declared != live and is_hidden(whole):
+                yield whole, live
+            else:
+                yield declared, live
 
     return pair
 
@@ -282,6 +302,7 @@ def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, 
     declared = properties.get("Statement", properties)
     for name in ("Action", "Principal"):
         yield _list_grant_values(get_path(declared, name)) or None, _list_grant_values(statement.get(name))
+
     conditions = _list_grant_values(statement.get("Condition"))
     paths = (
         "SourceArn",
@@ -294,22 +315,31 @@ def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, 
     )
     for path in paths:
         for value in _list_grant_values(get_path(properties, path)):
-            yield value, value if value in conditions else None
+            if value in conditions:
+                yield value, value
+            else:
+                yield value, None
 
 
 def _list_grant_values(value: Any) -> list[str]:
-    value = str(value) if isinstance(value, int) else value  # An unquoted account id in YAML.
+    if isinstance(value, int):
+        value = str(value)  # An unquoted account id in YAML.
     return sorted({re.sub(r"^arn:[^:]+:iam::(\d+):root$", r"\1", text) for text in iter_strings(value)})
 
 
 def parse_policy(text: Any) -> list[Child]:
     """Return a policy as a list of one document whose `Statement` is a list, or [] if there is no policy."""
-    # Kinesis returns "{}" for a stream without a policy.
-    document = json.loads(text) if isinstance(text, str) and text else {}
+    if not text or not isinstance(text, str):
+        return []
+
+    document = json.loads(text)
     statements = document.get("Statement")
+    # Kinesis returns "{}" for a stream without a policy.
     if not statements:
         return []
-    return [{**document, "Statement": statements if isinstance(statements, list) else [statements]}]
+    if not isinstance(statements, list):
+        statements = [statements]
+    return [{**document, "Statement": statements}]
 
 
 def parse_statements(text: Any) -> list[Child]:

@@ -1,4 +1,8 @@
-"""Declarations for values that a controller changes: a deployment, a schedule, or AWS maintenance."""
+"""Declarations for values that a controller changes: a deployment, a schedule, or AWS maintenance.
+
+Such a change is not drift. For example, RDS upgrades `EngineVersion` from 16.3 to 16.4 while
+`AutoMinorVersionUpgrade` is on. The property's `controlled_by` rule then returns 16.4 as the expected value.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +54,9 @@ Controller: TypeAlias = Callable[[ControlledValue], Any]
 def get_setting(record: ResourceState, path: str) -> Any:
     """Return the value at a dotted path from the template, else from the capture, else ABSENT."""
     declared = get_path(record.properties, path)
-    return get_path(record.baseline, path) if declared is ABSENT else declared
+    if declared is not ABSENT:
+        return declared
+    return get_path(record.baseline, path)
 
 
 def accept_if(can_produce: Callable[[ControlledValue], bool]) -> Controller:
@@ -58,7 +64,9 @@ def accept_if(can_produce: Callable[[ControlledValue], bool]) -> Controller:
 
     def resolve(value: ControlledValue) -> Any:
         changed = value.actual is not ABSENT and value.actual != value.expected
-        return value.actual if changed and can_produce(value) else value.expected
+        if changed and can_produce(value):
+            return value.actual
+        return value.expected
 
     return resolve
 
@@ -75,17 +83,13 @@ def accept_new_options(key: str) -> Controller:
     """
 
     def resolve(value: ControlledValue) -> Any:
-        if (
-            value.expected is value.declared
-            or value.record.observed is None
-            or not list_or_empty(value.expected)
-        ):
+        is_captured = value.record.observed is not None and value.expected is not value.declared
+        if not is_captured or not list_or_empty(value.expected):
             return value.expected
+
         known = [get_path(item, key) for item in (*value.expected, *list_or_empty(value.declared))]
-        return [
-            *value.expected,
-            *(item for item in list_or_empty(value.actual) if get_path(item, key) not in known),
-        ]
+        new_options = [item for item in list_or_empty(value.actual) if get_path(item, key) not in known]
+        return [*value.expected, *new_options]
 
     return resolve
 
@@ -94,7 +98,8 @@ def is_later_version(before: Any, after: Any, *, fixed_parts: int) -> bool:
     """Return whether a version increased while its text and first `fixed_parts` numbers stayed the same."""
     if not (isinstance(before, str) and isinstance(after, str)):
         return False
-    old, new = ([int(part) for part in re.findall(r"\d+", text)] for text in (before, after))
+    old = [int(part) for part in re.findall(r"\d+", before)]
+    new = [int(part) for part in re.findall(r"\d+", after)]
     same_text = re.sub(r"[\d.]", "", before) == re.sub(r"[\d.]", "", after)
     return same_text and old[:fixed_parts] == new[:fixed_parts] and old < new
 
@@ -106,11 +111,14 @@ def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
     for other engines (Amazon RDS User Guide, "Upgrading a DB instance engine version").
     """
     # Extended Support releases append a date to the last minor version, as in 11.22-rds.20240418.
-    before, after = (re.sub("-rds(?=[.])", "", str(text), flags=re.IGNORECASE) for text in (before, after))
+    before = re.sub("-rds(?=[.])", "", str(before), flags=re.IGNORECASE)
+    after = re.sub("-rds(?=[.])", "", str(after), flags=re.IGNORECASE)
     has_short_major = re.search("postgres|oracle|redis|valkey", str(engine).lower()) or re.fullmatch(
         r"\d\d\.\d+", str(after)
     )
-    return is_later_version(before, after, fixed_parts=1 if has_short_major and engine != "mariadb" else 2)
+    if has_short_major and engine != "mariadb":
+        return is_later_version(before, after, fixed_parts=1)
+    return is_later_version(before, after, fixed_parts=2)
 
 
 def is_automatic_upgrade(value: ControlledValue) -> bool:
@@ -129,13 +137,14 @@ def accept_attached(type_name: str, reference: str, field: str) -> Controller:
         reference: The attachment's property that names this resource.
         field: The attachment's property that holds the value.
     """
-    return accept_if(
-        lambda value: (
-            value.declared is ABSENT
-            and any(
-                refers_to(other.properties.get(reference), value.record)
-                and other.properties.get(field) == value.actual
-                for other in value.all_stacks.find_by_type(type_name)
-            )
-        )
-    )
+
+    def is_attached(value: ControlledValue) -> bool:
+        if value.declared is not ABSENT:
+            return False
+        for attachment in value.all_stacks.find_by_type(type_name):
+            properties = attachment.properties
+            if refers_to(properties.get(reference), value.record) and properties.get(field) == value.actual:
+                return True
+        return False
+
+    return accept_if(is_attached)

@@ -7,12 +7,11 @@ a property to a request value. Calling a converter reads. A composed converter c
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import reduce
 from ipaddress import ip_address, ip_network
-from typing import Any
+from typing import Any, NamedTuple
 
 from driftwarden.core.model import ABSENT
 
@@ -35,7 +34,9 @@ def _parse_number(value: Any) -> Any:
         number = float(value)
     except (TypeError, ValueError):
         return ABSENT
-    return int(number) if number.is_integer() else number
+    if not number.is_integer():
+        return number
+    return int(number)
 
 
 def _parse_json(value: Any) -> Any:
@@ -48,19 +49,30 @@ def _parse_json(value: Any) -> Any:
 
 
 def _dump_json(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
+    if isinstance(value, str):
+        return value
+    return json.dumps(value, separators=(",", ":"))
 
 
 def _to_tag_list(tags: Any) -> list[dict[str, str]]:
-    pairs: Iterable[tuple[Any, Any]]
+    result = []
+    for key, value in _iter_tags(tags):
+        if not key or key.startswith("aws:"):
+            continue
+        if value is None:
+            result.append({"Key": key, "Value": ""})
+        else:
+            result.append({"Key": key, "Value": value})
+    return sorted(result, key=lambda tag: tag["Key"])
+
+
+def _iter_tags(tags: Any) -> Iterator[tuple[Any, Any]]:
+    """Yield each key and value of a tag map, or of a tag list in any service's spelling."""
     if isinstance(tags, Mapping):
-        pairs = tags.items()
-    else:
-        pairs = (
-            (_get_first(t, "Key", "key", "TagKey"), _get_first(t, "Value", "value", "TagValue")) for t in tags
-        )
-    kept = [(k, v) for k, v in pairs if k and not k.startswith("aws:")]
-    return [{"Key": k, "Value": "" if v is None else v} for k, v in sorted(kept, key=lambda pair: pair[0])]
+        yield from tags.items()
+        return
+    for tag in tags:
+        yield _get_first(tag, "Key", "key", "TagKey"), _get_first(tag, "Value", "value", "TagValue")
 
 
 def _get_first(tag: Mapping[str, Any], *names: str) -> Any:
@@ -68,12 +80,12 @@ def _get_first(tag: Mapping[str, Any], *names: str) -> Any:
 
 
 def _to_tag_map(tags: Any) -> dict[str, str]:
-    return {t["Key"]: t["Value"] for t in _to_tag_list(tags)}
+    return {tag["Key"]: tag["Value"] for tag in _to_tag_list(tags)}
 
 
 def _to_string(value: Any) -> str:
     if isinstance(value, bool):
-        return "true" if value else "false"
+        return str(value).lower()
     return str(value)
 
 
@@ -99,11 +111,15 @@ def non_empty(convert: ConvertFunction | None = None) -> ConvertFunction:
     def read(value: Any) -> Any:
         if value is None or value in ("", [], {}):
             return ABSENT
-        return convert(value) if convert else value
+        if not convert:
+            return value
+        return convert(value)
 
     if isinstance(convert, Converter):
         return Converter(read=read, write=convert.write)
-    return read if convert else Converter(read=read, write=lambda value: value)
+    if convert:
+        return read
+    return Converter(read=read, write=lambda value: value)
 
 
 def _build_converter(
@@ -111,12 +127,16 @@ def _build_converter(
 ) -> ConvertFunction:
     """Return a two-way converter if every part is two-way, otherwise just `read`."""
     one_way = any(part is not None and not isinstance(part, Converter) for part in parts)
-    return read if one_way else Converter(read=read, write=write)
+    if one_way:
+        return read
+    return Converter(read=read, write=write)
 
 
 def to_request_value(convert: ConvertFunction | None, value: Any) -> Any:
     """Convert a property to its request value. Return it unchanged if `convert` is not a `Converter`."""
-    return convert.write(value) if isinstance(convert, Converter) else value
+    if not isinstance(convert, Converter):
+        return value
+    return convert.write(value)
 
 
 def drop_empty_result(convert: ConvertFunction) -> ConvertFunction:
@@ -126,6 +146,21 @@ def drop_empty_result(convert: ConvertFunction) -> ConvertFunction:
     )
 
 
+class _Field(NamedTuple):
+    """The source of one property in a `pick` converter."""
+
+    api_name: str
+    convert: ConvertFunction | None = None
+
+    def read(self, response: Mapping[str, Any]) -> Any:
+        value = response.get(self.api_name)
+        if value is None:
+            return ABSENT
+        if self.convert:
+            return self.convert(value)
+        return value
+
+
 def pick(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFunction:
     """Build a converter that keeps only the given fields of an object.
 
@@ -133,24 +168,29 @@ def pick(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFu
         *names: Fields to copy unchanged.
         **renamed: `Property="ApiField"` or `Property=("ApiField", convert)`.
     """
-    fields: dict[str, tuple[str, ConvertFunction | None]] = {name: (name, None) for name in names}
+    fields = {name: _Field(name) for name in names}
     for name, source in renamed.items():
-        fields[name] = (source, None) if isinstance(source, str) else source
+        if isinstance(source, str):
+            fields[name] = _Field(source)
+        else:
+            fields[name] = _Field(*source)
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
         result = {}
-        for name, (field, convert) in fields.items():
-            if value.get(field) is not None:
-                item = convert(value[field]) if convert else value[field]
-                if item is not ABSENT:
-                    result[name] = item
+        for name, field in fields.items():
+            item = field.read(value)
+            if item is not ABSENT:
+                result[name] = item
         return result
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
-        present = {name: value[name] for name in fields if value.get(name) is not None}
-        return {fields[name][0]: to_request_value(fields[name][1], item) for name, item in present.items()}
+        request = {}
+        for name, field in fields.items():
+            if value.get(name) is not None:
+                request[field.api_name] = to_request_value(field.convert, value[name])
+        return request
 
-    return _build_converter(read, write, *(convert for _, convert in fields.values()))
+    return _build_converter(read, write, *(field.convert for field in fields.values()))
 
 
 def pick_camel(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> ConvertFunction:
@@ -161,24 +201,31 @@ def pick_camel(*names: str, **renamed: str | tuple[str, ConvertFunction]) -> Con
 def map_items(convert: ConvertFunction) -> ConvertFunction:
     """Build a converter that applies `convert` to every list element."""
     return _build_converter(
-        lambda values: [convert(v) for v in values],
-        lambda values: [to_request_value(convert, v) for v in values],
+        lambda values: [convert(item) for item in values],
+        lambda values: [to_request_value(convert, item) for item in values],
         convert,
     )
 
 
 def chain(*converters: ConvertFunction) -> ConvertFunction:
     """Build a converter that reads with each converter in turn, and writes in the reverse order."""
-    return _build_converter(
-        lambda value: reduce(lambda item, convert: convert(item), converters, value),
-        lambda value: reduce(lambda item, convert: to_request_value(convert, item), converters[::-1], value),
-        *converters,
-    )
+
+    def read(value: Any) -> Any:
+        for convert in converters:
+            value = convert(value)
+        return value
+
+    def write(value: Any) -> Any:
+        for convert in reversed(converters):
+            value = to_request_value(convert, value)
+        return value
+
+    return _build_converter(read, write, *converters)
 
 
 def pluck(field: str) -> ConvertFunction:
     """Build a converter that extracts a field from each element: `[{"Id": "a"}]` -> `["a"]`."""
-    return lambda values: [v[field] for v in values if v.get(field) is not None]
+    return lambda values: [item[field] for item in values if item.get(field) is not None]
 
 
 def wrap_in(field: str) -> ConvertFunction:
@@ -198,10 +245,14 @@ def convert_fields(**converters: ConvertFunction) -> ConvertFunction:
     """Build a converter that converts the named fields and copies the rest."""
 
     def read(value: Mapping[str, Any]) -> dict[str, Any]:
-        return {k: converters[k](v) if k in converters else v for k, v in value.items()}
+        result = dict(value)
+        for name, item in value.items():
+            if name in converters:
+                result[name] = converters[name](item)
+        return result
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
-        return {k: to_request_value(converters.get(k), v) for k, v in value.items()}
+        return {name: to_request_value(converters.get(name), item) for name, item in value.items()}
 
     return _build_converter(read, write, *converters.values())
 
@@ -213,8 +264,10 @@ def rename_fields(names: Mapping[str, str]) -> Converter:
     """
     api_names = {property_name: api_name for api_name, property_name in names.items()}
     return Converter(
-        read=lambda value: {names.get(k, k): v for k, v in value.items() if k not in api_names},
-        write=lambda value: {api_names.get(k, k): v for k, v in value.items()},
+        read=lambda value: {
+            names.get(name, name): item for name, item in value.items() if name not in api_names
+        },
+        write=lambda value: {api_names.get(name, name): item for name, item in value.items()},
     )
 
 
@@ -230,19 +283,29 @@ def recase_keys(upper: bool, verbatim: frozenset[str] = frozenset()) -> ConvertF
         upper: True for upper case, False for lower case.
         verbatim: Input keys whose values are user-defined maps, which are left unchanged.
     """
-    change = str.upper if upper else str.lower
+    change_case = str.upper if upper else str.lower
 
     def walk(value: Any) -> Any:
-        if isinstance(value, Mapping):
-            return {change(k[:1]) + k[1:]: v if k in verbatim else walk(v) for k, v in value.items()}
-        return [walk(v) for v in value] if isinstance(value, list) else value
+        if isinstance(value, list):
+            return [walk(item) for item in value]
+        if not isinstance(value, Mapping):
+            return value
+
+        result = {}
+        for key, item in value.items():
+            new_key = change_case(key[:1]) + key[1:]
+            if key in verbatim:
+                result[new_key] = item
+            else:
+                result[new_key] = walk(item)
+        return result
 
     return walk
 
 
 def capitalize_keys(*verbatim: str) -> Converter:
     """Build a recursive camelCase to PascalCase converter that skips the values of `verbatim` keys."""
-    kept = frozenset(verbatim) | {v[:1].upper() + v[1:] for v in verbatim}
+    kept = frozenset(verbatim) | {item[:1].upper() + item[1:] for item in verbatim}
     return Converter(read=recase_keys(True, kept), write=recase_keys(False, kept))
 
 
@@ -259,8 +322,15 @@ iso_time = Converter(read=_format_timestamp, write=lambda value: value)
 
 def build_collation_key(text: str) -> tuple[str, str]:
     """Return a case-insensitive sort key that orders punctuation, then digits, then letters."""
-    folded = "".join(("2" if c.isalpha() else "1" if c.isdigit() else "0") + c for c in text.lower())
-    return folded, text.swapcase()
+    ranked = []
+    for character in text.lower():
+        if character.isalpha():
+            ranked.append(f"2{character}")
+        elif character.isdigit():
+            ranked.append(f"1{character}")
+        else:
+            ranked.append(f"0{character}")
+    return "".join(ranked), text.swapcase()
 
 
 _IP_PROTOCOLS = {"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
@@ -277,7 +347,9 @@ def normalize_ip_protocol(text: str) -> str:
 def normalize_cidr(text: str) -> str:
     """Normalize an address or CIDR block (`10.20.1.0/16` -> `10.20.0.0/16`); leave other text unchanged."""
     try:
-        return str(ip_network(text, strict=False)) if "/" in text else str(ip_address(text))
+        if "/" in text:
+            return str(ip_network(text, strict=False))
+        return str(ip_address(text))
     except ValueError:
         return text
 
@@ -285,10 +357,10 @@ def normalize_cidr(text: str) -> str:
 def sort_by(*fields: str) -> ConvertFunction:
     """Build a converter that sorts objects by the given fields, ignoring case."""
 
-    def read(values: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-        return sorted(values, key=lambda v: build_collation_key(" ".join(str(v.get(m, "")) for m in fields)))
+    def build_key(item: Mapping[str, Any]) -> tuple[str, str]:
+        return build_collation_key(" ".join(str(item.get(field, "")) for field in fields))
 
-    return read
+    return lambda values: sorted(values, key=build_key)
 
 
 def wrap_items(field: str, convert: ConvertFunction) -> ConvertFunction:

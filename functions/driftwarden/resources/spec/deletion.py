@@ -39,15 +39,18 @@ def list_status_paths(resource_type: str) -> tuple[str, ...]:
     schema = get_schema(resource_type)
     if schema is None:
         return ("Status", "State")
+
     name = resource_type.rpartition("::")[2]
     nouns = "|".join(name[word.start() :] for word in re.finditer("[A-Z]", name))
     pattern = re.compile(
         rf"(({nouns})\.?)?(current|lifecycle|provisioning)?(status|state|lifecycle)(\.(state|name|code))?",
         re.IGNORECASE,
     )
-    paths = (
-        f"{field}.{inner}".rstrip(".")
-        for field in schema.root.properties
-        for inner in schema.root.get_field(field).properties or [""]
-    )
-    return tuple(filter(pattern.fullmatch, paths))
+
+    paths: list[str] = []
+    for field in schema.root.properties:
+        if nested_fields := schema.root.get_field(field).properties:
+            paths.extend(f"{field}.{nested}" for nested in nested_fields)
+        else:
+            paths.append(field)
+    return tuple(path for path in paths if pattern.fullmatch(path))

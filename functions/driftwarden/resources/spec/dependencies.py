@@ -1,4 +1,7 @@
-"""Declarations of fields that must change when other fields are reverted."""
+"""Declarations of fields that must change when other fields are reverted.
+
+For example, only a gp3 volume has a `Throughput`. A revert of `VolumeType` to gp2 must also remove it.
+"""
 
 from __future__ import annotations
 
@@ -52,22 +55,27 @@ def is_set(properties: Properties, path: str) -> bool:
 def get_number(properties: Properties, path: str, default: float) -> float:
     """Return the number at a dotted path, which may be a string, or `default` if there is none."""
     value = number(get_path(properties, path))
-    return default if value is ABSENT else value
+    if value is ABSENT:
+        return default
+    return value
 
 
 def only_with(
     field: str, *values: Any, paths: tuple[str, ...], evidence: str, value: Any = ABSENT
 ) -> Dependency:
     """Declare fields that exist only while `field` has one of `values`, or any value if none are given."""
-    name, allowed = field.rpartition(".")[2], [number.write(item) for item in values]
+    name = field.rpartition(".")[2]
+    allowed = [number.write(item) for item in values]
+
+    def has_conflict(properties: Properties) -> bool:
+        if not allowed:
+            return not is_set(properties, field)
+        return number.write(get_path(properties, field)) not in allowed
+
     return Dependency(
         paths,
         on=(field,),
-        when=lambda properties: (
-            number.write(get_path(properties, field)) not in allowed
-            if allowed
-            else not is_set(properties, field)
-        ),
+        when=has_conflict,
         reason=f"it requires {name} {' or '.join(allowed)}".rstrip(),
         value=value,
         evidence=evidence,

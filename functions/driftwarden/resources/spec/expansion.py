@@ -99,11 +99,13 @@ def is_defined_in(name: str, identify: Callable[[Child], str]) -> Callable[[Chil
 
 def expand_s3_object(target: str, *, is_document: bool = False) -> Expansion:
     """Declare that `<target>S3Location` locates the text, or the JSON or YAML document, of `target`."""
-    return Expansion(
-        sources=(f"{target}S3Location",),
-        expand=lambda source: {target: source.read_document() if is_document else source.read_text()},
-        targets=(target,),
-    )
+
+    def expand(source: ExpansionInput) -> Properties:
+        if is_document:
+            return {target: source.read_document()}
+        return {target: source.read_text()}
+
+    return Expansion(sources=(f"{target}S3Location",), expand=expand, targets=(target,))
 
 
 def parse_s3_location(location: Any) -> dict[str, str]:
@@ -113,7 +115,8 @@ def parse_s3_location(location: Any) -> dict[str, str]:
         ValueUnavailable: The location has another form.
     """
     if isinstance(location, str) and location.startswith("s3://"):
-        location = dict(zip(("Bucket", "Key"), location.removeprefix("s3://").split("/", 1), strict=False))
+        bucket, _, key = location.removeprefix("s3://").partition("/")
+        location = {"Bucket": bucket, "Key": key}
     if not (isinstance(location, Mapping) and location.get("Bucket") and location.get("Key")):
         raise ValueUnavailable("it does not name an S3 bucket and key")
     fields = {"ETag": location.get("Etag"), **location}

@@ -41,7 +41,9 @@ class FollowUp:
 def get_text(record: ResourceState, name: str, default: str = "") -> str:
     """Return a declared text property, or `default` if it is undeclared or unknown."""
     value = record.properties.get(name)
-    return value if isinstance(value, str) and value else default
+    if isinstance(value, str) and value:
+        return value
+    return default
 
 
 def find_referrers(stack: SiblingLookup, type_name: str, name: str, target: str) -> list[ResourceState]:

@@ -76,6 +76,8 @@ def get_iam_action(service: str, operation: str) -> str:
         The action, such as `s3:ListBucket`.
     """
     if service in _HTTP_ACTION_SERVICES:
-        methods = (method for verb, method in _HTTP_METHODS.items() if operation.startswith(verb))
-        return f"apigateway:{next(methods, 'GET')}"
+        for verb, method in _HTTP_METHODS.items():
+            if operation.startswith(verb):
+                return f"apigateway:{method}"
+        return "apigateway:GET"
     return _ACTION_OVERRIDES.get((service, operation)) or f"{_PREFIXES.get(service, service)}:{operation}"

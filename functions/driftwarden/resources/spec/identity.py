@@ -57,7 +57,10 @@ class LiveAttribute:
 
 def classify_id(physical_id: str) -> str:
     """Return the form of a physical id: arn, url, composite, hex, generated or name."""
-    return next((form for form, pattern in _ID_FORMS.items() if pattern.fullmatch(physical_id)), "name")
+    for form, pattern in _ID_FORMS.items():
+        if pattern.fullmatch(physical_id):
+            return form
+    return "name"
 
 
 def id_after(separator: str) -> Callable[[DeployedResource], str]:

@@ -39,6 +39,7 @@ _ENUM_FIELDS: Final = (
     "responseTransferMode",
     "type",
 )
+_VERSION_FIELDS: Final = ("authorizerPayloadFormatVersion", "payloadFormatVersion")
 _AUTHORIZER_FIELDS: Final = (
     "authorizerCredentials",
     "authorizerPayloadFormatVersion",
@@ -68,44 +69,49 @@ class OpenApiDefinition:
     def __init__(self, source: ExpansionInput) -> None:
         self.skipped: set[str] = set()
         self._source = source
-        self._budget = _MAX_SHARED_CHARACTERS
+        self._remaining_characters = _MAX_SHARED_CHARACTERS
         self._variables = {
             "${AWS::AccountId}": source.account,
             "${AWS::Partition}": get_partition(source.region),
             "${AWS::Region}": source.region,
         }
-        self.root = as_map(self._prepare(source.read_document()))
+        self.root = as_map(self._substitute_variables(source.read_document()))
         self._schemes = {
             **as_map(self.root.get("securityDefinitions")),
             **as_map(as_map(self.root.get("components")).get("securitySchemes")),
         }
 
-    def _prepare(self, value: Any) -> Any:
+    def _substitute_variables(self, value: Any) -> Any:
         if isinstance(value, Mapping):
             if is_hidden(list(value)):
                 raise ValueUnavailable("a key of the definition is a reference or an unknown value")
             if any(key.startswith("Fn::") for key in value) or list(value) == ["Ref"]:
                 return format_unknown("the definition contains an unresolved function or transform")
-            return {key: self._prepare(item) for key, item in value.items() if item is not None}
+            return {key: self._substitute_variables(item) for key, item in value.items() if item is not None}
         if isinstance(value, list):
-            return list(map(self._prepare, value))
-        for variable, text in self._variables.items() if isinstance(value, str) else ():
-            value = value.replace(variable, text)
+            return list(map(self._substitute_variables, value))
+
+        if isinstance(value, str):
+            for variable, text in self._variables.items():
+                value = value.replace(variable, text)
         return value
 
     def resolve(self, value: Any) -> Properties:
         """Return an object, following a `$ref` within the document."""
-        if "$ref" not in (fields := as_map(value)):
+        fields = as_map(value)
+        if "$ref" not in fields:
             return fields
         document, *steps = str(fields["$ref"]).split("/")
         target = get_value(self.root, tuple(step.replace("~1", "/").replace("~0", "~") for step in steps))
-        if document != "#" or target is ABSENT or "$ref" in as_map(self._share(target)):
+        if document != "#" or target is ABSENT or "$ref" in as_map(self._count_shared(target)):
             raise ValueUnavailable("the definition has a reference that a scan cannot follow")
         return as_map(target)
 
-    def _share(self, value: Any) -> Any:
-        self._budget -= len(repr(value)) if self._budget > 0 else 0
-        if self._budget <= 0:
+    def _count_shared(self, value: Any) -> Any:
+        """Count one use of a shared part against `_MAX_SHARED_CHARACTERS`, and return the part."""
+        if self._remaining_characters > 0:
+            self._remaining_characters -= len(repr(value))
+        if self._remaining_characters <= 0:
             raise ValueUnavailable("the definition is too large after its references are expanded")
         return value
 
@@ -115,21 +121,38 @@ class OpenApiDefinition:
         for name, value in as_map(self.root.get("paths")).items():
             path = "/" + "/".join(filter(None, f"{base}/{name}".split("/")))
             item = get_or_unknown(self.resolve, value)
-            item = dict.fromkeys(_OPERATIONS, item) if isinstance(item, str) else item
+            if isinstance(item, str):
+                # The path item is unknown, so it may have any operation.
+                item = dict.fromkeys(_OPERATIONS, item)
             operations = {_OPERATIONS[key.lower()]: item[key] for key in item if key.lower() in _OPERATIONS}
-            if not name.startswith("x-"):
-                yield from ((method, path, fields) for method, fields in (operations or {"": {}}).items())
+            if name.startswith("x-"):
+                continue
+
+            if not operations:
+                yield "", path, {}
+            for method, operation in operations.items():
+                yield method, path, operation
 
     def _get_base_path(self, mode: Any) -> str:
         """Source: API Gateway Developer Guide, "Set the OpenAPI basePath property"."""
         if mode == "ignore":
             return ""
-        fields = ("basePath", "servers.0.variables.basePath.default", "servers.0.url")
-        base = str(next((found for name in fields if (found := get_path(self.root, name)) is not ABSENT), ""))
+
+        base = self._find_declared_base_path()
         if is_hidden(base) or (base and mode not in ("prepend", "split")):
             raise ValueUnavailable("the base path of the definition cannot be determined")
+
         base = urlsplit(base).path.strip("/")
-        return base if mode == "prepend" else base.partition("/")[2]
+        if mode == "prepend":
+            return base
+        return base.partition("/")[2]
+
+    def _find_declared_base_path(self) -> str:
+        for field in ("basePath", "servers.0.variables.basePath.default", "servers.0.url"):
+            value = get_path(self.root, field)
+            if value is not ABSENT:
+                return str(value)
+        return ""
 
     def list_authorizers(self) -> dict[str, Any]:
         """Return the authorizers by name, including those that no operation uses."""
@@ -141,7 +164,9 @@ class OpenApiDefinition:
         fields = dict(as_map(scheme.get(f"{EXTENSION}authorizer")))
         if str(fields.get("type")).lower() in ("token", "cognito_user_pools"):
             fields["identitySource"] = f"method.request.header.{as_text(scheme.get('name'))}"
-        return convert_authorizer(fields) if fields else {}
+        if not fields:
+            return {}
+        return convert_authorizer(fields)
 
     def get_authorization(self, operation: Properties) -> dict[str, Any]:
         """Return an operation's `AuthorizationType`, `ApiKeyRequired`, and authorizer with its scopes.
@@ -150,7 +175,9 @@ class OpenApiDefinition:
         recorded imports apply some of it. The fields that it would set are therefore unknown.
         """
         result = self._convert_security(operation.get("security"))
-        inherited = [] if "AuthorizationType" in result else self._share(self.root.get("security"))
+        inherited = []
+        if "AuthorizationType" not in result:
+            inherited = self._count_shared(self.root.get("security"))
         if kind := as_map(operation.get(f"{EXTENSION}auth")).get("type"):
             result.setdefault("AuthorizationType", as_text(kind).upper())
         unknown = dict.fromkeys(self._convert_security(inherited), _TOP_LEVEL_SECURITY)
@@ -159,24 +186,21 @@ class OpenApiDefinition:
     def _convert_security(self, requirements: Any) -> dict[str, Any]:
         """A name without a scheme, such as SAM's `NONE`, has no effect. The first authorizer is used."""
         result: dict[str, Any] = {}
-        for name, scopes in (pair for item in as_list(requirements) for pair in as_map(item).items()):
-            scheme = self.resolve(self._schemes.get(name))
-            if authorizer := as_map(scheme.get(f"{EXTENSION}authorizer")):
-                kind = as_text(authorizer.get("type")).upper()
-                found = convert_authorization(_AUTHORIZATION_TYPES.get(kind, kind), name, scopes)
-            elif as_text(scheme.get(f"{EXTENSION}authtype", "")).lower() == "awssigv4":
-                found = {"AuthorizationType": "AWS_IAM"}
-            else:
-                if scheme.get("type") == "apiKey":
-                    is_standard = as_text(scheme.get("name")).lower() == "x-api-key"
-                    result["ApiKeyRequired"] = is_standard or format_unknown("the API key has another header")
-                continue
-            result = result if "AuthorizationType" in result else result | found
+        for requirement in as_list(requirements):
+            for name, scopes in as_map(requirement).items():
+                scheme = self.resolve(self._schemes.get(name))
+                if authorization := _convert_scheme_authorization(scheme, name, scopes):
+                    if "AuthorizationType" not in result:
+                        result |= authorization
+                elif scheme.get("type") == "apiKey":
+                    result["ApiKeyRequired"] = _convert_api_key_scheme(scheme)
         return result
 
     def skip_extensions(self, fields: Properties, *compared: str) -> None:
         """Add the API Gateway extensions of an object to `skipped`, except for the `compared` ones."""
-        self.skipped |= {k for k in fields if k.startswith(EXTENSION) and k[len(EXTENSION) :] not in compared}
+        for name in fields:
+            if name.startswith(EXTENSION) and name.removeprefix(EXTENSION) not in compared:
+                self.skipped.add(name)
 
     def get_info(self, name: str) -> Any:
         """Return a field of the `info` object, or None."""
@@ -185,8 +209,10 @@ class OpenApiDefinition:
     def get_endpoint_configuration(self) -> Properties:
         """Return the extension, which is at the top level in OpenAPI 2 and in a server in OpenAPI 3."""
         parents = (self.root, *map(as_map, as_list(self.root.get("servers"))))
-        found = (as_map(parent.get(f"{EXTENSION}endpoint-configuration")) for parent in parents)
-        return next(filter(None, found), {})
+        for parent in parents:
+            if configuration := as_map(parent.get(f"{EXTENSION}endpoint-configuration")):
+                return configuration
+        return {}
 
     def finish(self, **defined: Any) -> dict[str, Any]:
         """Report the skipped parts, and return the values that are set and that the template omits."""
@@ -197,11 +223,27 @@ class OpenApiDefinition:
         return {name: value for name, value in defined.items() if _is_set(value) and name not in declared}
 
 
+def _convert_scheme_authorization(scheme: Properties, name: str, scopes: Any) -> dict[str, Any]:
+    """Return the fields that a scheme with an authorizer or with IAM sets. Other schemes give `{}`."""
+    if authorizer := as_map(scheme.get(f"{EXTENSION}authorizer")):
+        kind = as_text(authorizer.get("type")).upper()
+        return convert_authorization(_AUTHORIZATION_TYPES.get(kind, kind), name, scopes)
+    if as_text(scheme.get(f"{EXTENSION}authtype", "")).lower() == "awssigv4":
+        return {"AuthorizationType": "AWS_IAM"}
+    return {}
+
+
+def _convert_api_key_scheme(scheme: Properties) -> bool | str:
+    if as_text(scheme.get("name")).lower() == "x-api-key":
+        return True
+    return format_unknown("the API key has another header")
+
+
 class _UnknownPartError(ValueUnavailable):
     """The template gives a part of the definition an unknown value, which is the message."""
 
 
-def _reject(value: Any) -> ValueUnavailable:
+def _build_error(value: Any) -> ValueUnavailable:
     if isinstance(value, str) and has_unknown(value):
         return _UnknownPartError(value)
     return ValueUnavailable("a part of the definition is masked or has an unexpected form")
@@ -211,21 +253,21 @@ def as_map(value: Any) -> Properties:
     """Return an object, which is empty if it is missing. Raises ValueUnavailable for other values."""
     if value is None or isinstance(value, Mapping):
         return value or {}
-    raise _reject(value)
+    raise _build_error(value)
 
 
 def as_list(value: Any) -> list[Any]:
     """Return a list, which is empty if it is missing. Raises ValueUnavailable for other values."""
     if value is None or isinstance(value, list):
         return value or []
-    raise _reject(value)
+    raise _build_error(value)
 
 
 def as_text(value: Any) -> str:
     """Return a known scalar as text. Raises ValueUnavailable for other values."""
     if isinstance(value, str | int | float) and not is_hidden(value):
         return str(value)
-    raise _reject(value)
+    raise _build_error(value)
 
 
 def get_or_unknown(convert: Callable[..., Any], *arguments: Any) -> Any:
@@ -233,7 +275,9 @@ def get_or_unknown(convert: Callable[..., Any], *arguments: Any) -> Any:
     try:
         return convert(*arguments)
     except ValueUnavailable as error:
-        return str(error) if isinstance(error, _UnknownPartError) else format_unknown(str(error))
+        if isinstance(error, _UnknownPartError):
+            return str(error)
+        return format_unknown(str(error))
 
 
 def _is_set(value: Any) -> bool:
@@ -243,13 +287,13 @@ def _is_set(value: Any) -> bool:
 def select_fields(fields: Properties, *names: str) -> dict[str, Any]:
     """Return the named fields that are set, capitalized like properties, with enums in upper case."""
     selected = {}
-    for name in filter(fields.__contains__, names):
-        value = fields[name]
+    for name in names:
+        value = fields.get(name)
         if isinstance(value, Mapping):
             value = {key: item for key, item in value.items() if _is_set(item)}
         elif name in _ENUM_FIELDS and isinstance(value, str) and not is_hidden(value):
             value = value.upper()
-        elif name.endswith("ayloadFormatVersion") and str(value) in ("1", "2", "1.0", "2.0"):
+        elif name in _VERSION_FIELDS and str(value) in ("1", "2", "1.0", "2.0"):
             value = f"{float(value):.1f}"
         if _is_set(value):
             selected[name[0].upper() + name[1:]] = value
@@ -258,11 +302,11 @@ def select_fields(fields: Properties, *names: str) -> dict[str, Any]:
 
 def convert_authorization(kind: str, authorizer: Any, scopes: Any) -> dict[str, Any]:
     """Return the fields that apply to an authorization type. AWS can return stale values for the others."""
-    fields = {
-        "authorizationType": kind,
-        "authorizer": None if kind in ("NONE", "AWS_IAM") else authorizer,
-        "authorizationScopes": scopes if kind in ("COGNITO_USER_POOLS", "JWT") else None,
-    }
+    fields: dict[str, Any] = {"authorizationType": kind}
+    if kind not in ("NONE", "AWS_IAM"):
+        fields["authorizer"] = authorizer
+    if kind in ("COGNITO_USER_POOLS", "JWT"):
+        fields["authorizationScopes"] = scopes
     return select_fields(fields, *fields)
 
 
@@ -279,7 +323,9 @@ def convert_authorizer(fields: Properties) -> dict[str, Any]:
         }
     if result.get("Type") not in _AUTHORIZATION_TYPES:  # Only Lambda authorizers have these settings.
         return {name: value for name, value in result.items() if name not in (_TTL, "EnableSimpleResponses")}
-    return {"EnableSimpleResponses": False} | result if "AuthorizerPayloadFormatVersion" in result else result
+    if "AuthorizerPayloadFormatVersion" not in result:
+        return result
+    return {"EnableSimpleResponses": False} | result
 
 
 def select_authorizers(live: list[Properties], expected: Properties, default_ttl: int) -> dict[str, Any]:
@@ -301,4 +347,6 @@ def convert_integration(fields: Properties, defaults: Properties) -> dict[str, A
     result = select_fields(defaults, *defaults) | select_fields(fields, *defaults)
     if result.get("Type") == "MOCK" or "IntegrationSubtype" in result:
         return {name: value for name, value in result.items() if name not in ("HttpMethod", "Uri")}
-    return {"HttpMethod": "POST"} | result if result.get("Type") == "AWS_PROXY" else result
+    if result.get("Type") != "AWS_PROXY":
+        return result
+    return {"HttpMethod": "POST"} | result

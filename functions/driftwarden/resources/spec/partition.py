@@ -17,7 +17,10 @@ _URL_SUFFIXES: Final = {
 
 def get_partition(region: str) -> str:
     """Return a region's partition: `aws`, `aws-cn` or `aws-us-gov`."""
-    return next((name for prefix, name in _PARTITION_BY_PREFIX.items() if region.startswith(prefix)), "aws")
+    for prefix, partition in _PARTITION_BY_PREFIX.items():
+        if region.startswith(prefix):
+            return partition
+    return "aws"
 
 
 def get_url_suffix(partition: str) -> str:

@@ -1,4 +1,7 @@
-"""Read a policy resource that puts a copy of its document on several targets."""
+"""Read a policy resource that puts a copy of its document on several targets.
+
+For example, an `AWS::SQS::QueuePolicy` can name two queues, and someone can edit either queue's copy.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +51,16 @@ def _count_differences(first: Any, second: Any) -> int:
     return sum(map(abs, leaves.values()))
 
 
+def _normalize_scalar(value: Any) -> str:
+    """AWS rewrites an account id principal as the account's root ARN, and booleans as strings."""
+    text = str(value)
+    if isinstance(value, bool):
+        return text.lower()
+    if text.endswith(":root"):
+        return text.split(":")[-2]
+    return text
+
+
 def _iter_leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
     """Yield each scalar with its path. Only statements keep their index; other lists are unordered."""
     if isinstance(value, Mapping):
@@ -55,10 +68,10 @@ def _iter_leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]
             yield from _iter_leaves(item, (*path, key))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from _iter_leaves(
-                item, (*path, str(index)) if index and isinstance(item, Mapping) else path
-            )
+            # The first statement has no index, so that it equals one that is not in a list.
+            if index > 0 and isinstance(item, Mapping):
+                yield from _iter_leaves(item, (*path, str(index)))
+            else:
+                yield from _iter_leaves(item, path)
     else:
-        # AWS rewrites an account id principal as the account's root ARN, and booleans as strings.
-        text = str(value).lower() if isinstance(value, bool) else str(value)
-        yield (*path, text.split(":")[-2] if text.endswith(":root") else text)
+        yield (*path, _normalize_scalar(value))

@@ -153,10 +153,12 @@ class ResourceUpdate(_ResourceContext, Protocol):
 
 def stack_expects(*names: str) -> Callable[[ResourceRead], bool]:
     """Build a `Call.when` condition that is true if any of these properties is declared or captured."""
-    return lambda context: any(
-        context.get(f"props.{name}") is not ABSENT or (context.record.observed or {}).get(name)
-        for name in names
-    )
+
+    def is_expected(context: ResourceRead) -> bool:
+        captured = context.record.observed or {}
+        return any(context.get(f"props.{name}") is not ABSENT or captured.get(name) for name in names)
+
+    return is_expected
 
 
 def read_only_if(
@@ -167,10 +169,15 @@ def read_only_if(
     AWS also returns some fields for kinds of resources that do not support them. `field` and
     `discriminator` are dotted paths in the main response.
     """
-    values = value if isinstance(value, frozenset) else {value}
+    if isinstance(value, frozenset):
+        values: frozenset[str | bool] = value
+    else:
+        values = frozenset({value})
 
     def read(context: ResourceRead) -> Any:
         applies = context.get(f"main.{discriminator}") in values
-        return context.get(f"main.{field}", default) if applies else ABSENT
+        if not applies:
+            return ABSENT
+        return context.get(f"main.{field}", default)
 
     return read

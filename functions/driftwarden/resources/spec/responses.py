@@ -62,7 +62,11 @@ def get_path(value: Any, path: str) -> Any:
     Returns:
         The value at the path, or ABSENT if it is missing or None.
     """
-    for segment in path.split(".") if path else ():
+    segments = []
+    if path:
+        segments = path.split(".")
+
+    for segment in segments:
         if isinstance(value, PhysicalId):
             value = value.parts
         if isinstance(value, Mapping):
@@ -71,4 +75,14 @@ def get_path(value: Any, path: str) -> Any:
             value = value[int(segment)]
         else:
             return ABSENT
-    return ABSENT if value is None else value
+    if value is None:
+        return ABSENT
+    return value
+
+
+def get_list(value: Any, path: str) -> list[Any]:
+    """Return the list at a dotted path, or an empty list if the path is missing or has another type."""
+    found = get_path(value, path)
+    if isinstance(found, list):
+        return found
+    return []

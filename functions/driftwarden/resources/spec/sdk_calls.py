@@ -35,7 +35,9 @@ class SdkCall:
 def get_lookup_type(record: ResourceState) -> str:
     """Return the type to index a resource under. An `AwsCustomResource` can have any `Custom::` type."""
     is_sdk_call = record.resource_type.startswith("Custom::") and any(_parse_calls(record))
-    return SDK_CALL_TYPE if is_sdk_call else record.resource_type
+    if is_sdk_call:
+        return SDK_CALL_TYPE
+    return record.resource_type
 
 
 def find_sdk_calls(stack: SiblingLookup, operation: str) -> Iterator[SdkCall]:
@@ -46,7 +48,9 @@ def find_sdk_calls(stack: SiblingLookup, operation: str) -> Iterator[SdkCall]:
 def list_sdk_calls(stack: SiblingLookup) -> Iterator[SdkCall]:
     """Yield all calls in the stack's own account."""
     for record in stack.find_by_type(SDK_CALL_TYPE):
-        stack_region = record.stack.region if isinstance(record, ForeignResource) else ""
+        stack_region = ""
+        if isinstance(record, ForeignResource):
+            stack_region = record.stack.region
         for call in _parse_calls(record):
             if not _calls_other_account(record, call):
                 yield SdkCall(

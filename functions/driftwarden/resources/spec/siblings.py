@@ -1,4 +1,8 @@
-"""Declarations for list elements and capacities that other resources in the stack manage."""
+"""Declarations for list elements and capacities that other resources in the stack manage.
+
+Such a resource is a sibling. For example, an `AWS::IAM::Policy` owns one element of a role's `Policies`, and
+a scalable target gives the range of a service's `DesiredCount`.
+"""
 
 from __future__ import annotations
 
@@ -92,7 +96,16 @@ def refers_to(value: Any, record: ResourceState, *properties: str) -> bool:
 
 def list_or_empty(value: Any) -> list[Any]:
     """Return the value if it is a list, otherwise an empty list."""
-    return value if isinstance(value, list) else []
+    if isinstance(value, list):
+        return value
+    return []
+
+
+def mapping_or_empty(value: Any) -> Mapping[str, Any]:
+    """Return the value if it is a mapping, otherwise an empty one."""
+    if isinstance(value, Mapping):
+        return value
+    return {}
 
 
 class ChainedLookup:

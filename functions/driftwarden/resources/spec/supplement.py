@@ -8,6 +8,7 @@ from typing import Any
 from driftwarden.resources.schema import Shape, get_schema
 from driftwarden.resources.spec.converters import iso_time
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.types import Prop
 
 
@@ -19,11 +20,13 @@ def build_object_reader(name: str) -> Prop:
 
     def read(context: ResourceRead) -> Any:
         schema = get_schema(context.record.resource_type)
-        fields = _to_template(
-            context.get(f"main.{name}", {}), schema.root.get_field(name) if schema else Shape()
-        )
-        declared = context.properties.get(name)
-        return {**dict.fromkeys(declared if isinstance(declared, Mapping) else ()), **fields}
+        shape = Shape()
+        if schema:
+            shape = schema.root.get_field(name)
+
+        fields = _to_template(context.get(f"main.{name}", {}), shape)
+        declared = mapping_or_empty(context.properties.get(name))
+        return {**dict.fromkeys(declared), **fields}
 
     return Prop(read=read)
 
@@ -34,9 +37,10 @@ def _to_template(value: Any, shape: Shape) -> Any:
         return [_to_template(item, shape.element) for item in value]
     if not (isinstance(value, Mapping) and shape.properties):
         return iso_time(value)
+
     names = {name.lower(): name for name in shape.properties}
-    return {
-        name: _to_template(item, shape.get_field(name))
-        for key, item in value.items()
-        if (name := names.get(key.lower()))
-    }
+    fields = {}
+    for key, item in value.items():
+        if name := names.get(key.lower()):
+            fields[name] = _to_template(item, shape.get_field(name))
+    return fields

@@ -8,12 +8,13 @@ from typing import Any, Final
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_nodes
 
+_ALL_TYPES: Final = ("",)
 _COMPUTE: Final = ("AWS::EC2::", "AWS::AutoScaling::", "AWS::ElasticLoadBalancing")
 
 _SERVICE_TAGS: Final[Mapping[str, tuple[str, ...]]] = {
-    "AmazonECSCreated": ("",),
-    "AmazonECSManaged": ("",),
-    "awsApplication": ("",),
+    "AmazonECSCreated": _ALL_TYPES,
+    "AmazonECSManaged": _ALL_TYPES,
+    "awsApplication": _ALL_TYPES,
     "AWSBatchServiceTag": (*_COMPUTE, "AWS::ECS::"),
     "CodeDeployProvisioningDeploymentId": _COMPUTE,
     "LogDeliveryEnabled": ("AWS::KinesisFirehose::",),
@@ -46,4 +47,9 @@ def is_aws_managed_tag(key: str, record: ResourceState) -> bool:
 
 
 def _contains_key(value: Any, key: str) -> bool:
-    return any(key in node if isinstance(node, Mapping) else node == key for node in iter_nodes(value))
+    for node in iter_nodes(value):
+        if isinstance(node, Mapping) and key in node:
+            return True
+        if node == key:
+            return True
+    return False

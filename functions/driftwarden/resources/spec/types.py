@@ -183,6 +183,15 @@ class Prop:
         """Whether `default` or `initial_value` is declared. Read them with `PropertyContext.get_default`."""
         return self.default is not ABSENT or self.initial_value is not ABSENT
 
+    @property
+    def is_readable(self) -> bool:
+        """Whether the type's calls return the value, or a part of it."""
+        if self.response_path is None:
+            return False
+        if self.response_path or self.read:
+            return True
+        return not self.unreadable_reason
+
     def may_start_as(self, value: Any, template: Mapping[str, Any]) -> bool:
         """Return whether a resource's age or source explains an undeclared value that is not the default."""
         return value in self.earlier_defaults or any(template.get(name) for name in self.inherited_from)
@@ -190,7 +199,9 @@ class Prop:
     @property
     def writes(self) -> tuple[AnyWrite, ...]:
         """The `write` field as a tuple."""
-        return self.write if isinstance(self.write, tuple) else (self.write,)
+        if isinstance(self.write, tuple):
+            return self.write
+        return (self.write,)
 
     @property
     def unconfigured_values(self) -> tuple[Any, ...]:
@@ -198,7 +209,9 @@ class Prop:
         if self.empty is ABSENT:
             return ()
         has_explicit_unset = not isinstance(self.unset, Unset) and self.unset is not ABSENT
-        return (self.empty, self.unset) if has_explicit_unset else (self.empty,)
+        if has_explicit_unset:
+            return self.empty, self.unset
+        return (self.empty,)
 
     @property
     def reset_value(self) -> Any:
@@ -207,7 +220,9 @@ class Prop:
             return self.unset
         if self.remove is not None:
             return ABSENT
-        return self.empty if self.default is ABSENT or callable(self.default) else self.default
+        if self.default is ABSENT or callable(self.default):
+            return self.empty
+        return self.default
 
 
 TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)
@@ -328,11 +343,20 @@ class ResourceType:
     def __post_init__(self) -> None:
         if self.has_reader and not self.service:
             object.__setattr__(self, "service", self.name.split("::")[1].lower())
-        derived = {name: item.inputs for item in self.expansions for name in (*item.targets, *item.children)}
+
+        derived = {}
+        for expansion in self.expansions:
+            for name in (*expansion.targets, *expansion.children):
+                derived[name] = expansion.inputs
+
         object.__setattr__(self, "derived_from", {**derived, **self.derived_from})
         object.__setattr__(self, "writes", order_writes(self.writes, self.properties.values()))
-        reads = (call for write in self.writes if isinstance(write, CustomWrite) for call in write.reads)
-        added = [call for call in reads if call not in self.update_read_calls]
+
+        added: list[Call] = []
+        for write in self.writes:
+            if isinstance(write, CustomWrite):
+                added.extend(call for call in write.reads if call not in self.update_read_calls)
+
         object.__setattr__(self, "update_read_calls", (*self.update_read_calls, *added))
 
     @property
@@ -343,7 +367,9 @@ class ResourceType:
     @property
     def all_writes(self) -> tuple[AnyWrite, ...]:
         """The writes of updates and of the `recreation`."""
-        return (*self.writes, *(self.recreation.writes if self.recreation else ()))
+        if self.recreation:
+            return (*self.writes, *self.recreation.writes)
+        return self.writes
 
     @property
     def has_reader(self) -> bool:
@@ -355,13 +381,7 @@ class ResourceType:
         """The top-level properties that `calls` return."""
         if not self.calls:
             return {}
-        return {
-            name: prop
-            for name, prop in self.properties.items()
-            if "." not in name
-            and prop.response_path is not None
-            and (prop.response_path or prop.read or not prop.unreadable_reason)
-        }
+        return {name: prop for name, prop in self.properties.items() if "." not in name and prop.is_readable}
 
     def get_response_path(self, name: str) -> str:
         """Return the dotted response path of a property."""
@@ -369,4 +389,6 @@ class ResourceType:
 
     def to_api_name(self, name: str) -> str:
         """Return a field name in the service's casing."""
-        return to_camel_case(name) if self.camel_case_api else name
+        if not self.camel_case_api:
+            return name
+        return to_camel_case(name)

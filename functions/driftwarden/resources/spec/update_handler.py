@@ -14,7 +14,7 @@ Model: TypeAlias = dict[str, Any]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdateHandler:
-    """Exceptions to the general rules of `remediation.cloud_control`.
+    """Exceptions to the general rules of `remediation.write.cloud_control`.
 
     Paths are dotted, with `*` for any list index.
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.siblings import list_or_empty
 
 CARRIES_TRAFFIC: Final = "it may carry traffic"
 """A `RevertWarning.safeguard`."""
@@ -33,8 +34,8 @@ def becomes_empty(desired: Any, live: Any) -> bool:
 
 def removes_elements(desired: Any, live: Any) -> bool:
     """Return whether the live list has an element that the desired list lacks."""
-    kept = desired if isinstance(desired, list) else []
-    return isinstance(live, list) and any(element not in kept for element in live)
+    kept = list_or_empty(desired)
+    return any(element not in kept for element in list_or_empty(live))
 
 
 def removes_keyed_elements(key: str) -> Callable[[Any, Any], bool]:
@@ -45,7 +46,8 @@ def removes_keyed_elements(key: str) -> Callable[[Any, Any], bool]:
 def downgrades(desired: Any, live: Any) -> bool:
     """Return whether the desired version is older than the live one, or either cannot be parsed."""
     try:
-        desired_parts, live_parts = ([int(part) for part in str(side).split(".")] for side in (desired, live))
+        desired_parts = [int(part) for part in str(desired).split(".")]
+        live_parts = [int(part) for part in str(live).split(".")]
     except ValueError:
         return True
     return desired_parts < live_parts[: len(desired_parts)]
@@ -56,7 +58,13 @@ def becomes(*values: Any) -> Callable[[Any, Any], bool]:
 
     A change from a missing value to False does not match, because a missing flag is already off.
     """
-    return lambda desired, live: desired in values and not (desired is False and live in (ABSENT, None))
+
+    def matches(desired: Any, live: Any) -> bool:
+        if desired is False and live in (ABSENT, None):
+            return False
+        return desired in values
+
+    return matches
 
 
 def differs_outside(*names: str) -> Callable[[Any, Any], bool]:
@@ -70,11 +78,12 @@ def differs_outside(*names: str) -> Callable[[Any, Any], bool]:
             return any(map(differs, desired, live))
         if not (isinstance(desired, Mapping) and isinstance(live, Mapping)):
             return bool(desired != live)
-        return any(
-            differs(desired.get(name, ABSENT), live.get(name, ABSENT))
-            for name in desired.keys() | live.keys()
-            if name not in names or name not in desired
-        )
+
+        for name in desired.keys() | live.keys():
+            is_exempt = name in names and name in desired
+            if not is_exempt and differs(desired.get(name, ABSENT), live.get(name, ABSENT)):
+                return True
+        return False
 
     return differs
 

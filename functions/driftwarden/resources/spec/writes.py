@@ -181,8 +181,12 @@ def order_writes(listed: tuple[AnyWrite, ...], props: Collection[Prop]) -> tuple
 
     A `Prop.remove` that is not listed follows the property's write.
     """
-    removals = [(prop.writes, prop.remove) for prop in props if prop.remove and prop.remove not in listed]
+    writes = listed or [write for prop in props for write in prop.writes]
+
     ordered: list[AnyWrite] = []
-    for write in listed or (write for prop in props for write in prop.writes):
-        ordered += (write, *(remove for writes, remove in removals if write in writes))
+    for write in writes:
+        ordered.append(write)
+        for prop in props:
+            if prop.remove and prop.remove not in listed and write in prop.writes:
+                ordered.append(prop.remove)
     return tuple(dict.fromkeys(ordered))

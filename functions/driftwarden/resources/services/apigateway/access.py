@@ -92,7 +92,16 @@ REQUEST_VALIDATOR = ResourceType(name="AWS::ApiGateway::RequestValidator", follo
 def _parse_policy(text: str) -> Any:
     """GetRestApi escapes the policy like the content of a JSON string."""
     document = json_document(text)
-    return json_document(json.loads(f'"{text}"')) if isinstance(document, str) else document
+    if not isinstance(document, str):
+        return document
+    return json_document(json.loads(f'"{text}"'))
+
+
+def _serialize_policy(policy: Any) -> Any:
+    """Return the policy as JSON text. An empty value, which removes the policy, is sent as it is."""
+    if not policy:
+        return policy
+    return json_document.write(policy)
 
 
 _API_READER = ResourceType(
@@ -140,7 +149,7 @@ API = ParentType(
             never_defaulted=True,
             write=_API,
             request_path="/policy",
-            serialize=lambda policy: policy and json_document.write(policy),
+            serialize=_serialize_policy,
             unset="",
             evidence=RECORDED,
         ),

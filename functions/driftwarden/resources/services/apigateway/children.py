@@ -54,15 +54,21 @@ def _list_api_keys(read: ChildRead) -> Iterator[Child]:
 
 
 def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
-    return any(
-        other.get("parentId") == resource["id"]
-        or (other["id"] == resource["id"] and other.get("resourceMethods"))
-        for other in read.fetch(LIST_RESOURCES)
-    )
+    for other in read.fetch(LIST_RESOURCES):
+        if other.get("parentId") == resource["id"]:
+            return True
+        if other["id"] == resource["id"] and other.get("resourceMethods"):
+            return True
+    return False
 
 
 def _get_id_parts(record: ResourceState) -> list[str]:
     return record.physical_id.split("|")
+
+
+def _is_public_method(method: Child) -> bool:
+    is_open = method.get("authorizationType") == "NONE" and not method.get("apiKeyRequired")
+    return is_open and method["httpMethod"] != "OPTIONS"
 
 
 REST_API_CHILDREN = (
@@ -86,11 +92,7 @@ REST_API_CHILDREN = (
         is_implicit=is_defined_in("DefinedMethods", _identify_method),
         created_by="PutMethod",
         effect="An added method exposes another operation",
-        is_public=lambda method: (
-            method.get("authorizationType") == "NONE"
-            and not method.get("apiKeyRequired")
-            and method["httpMethod"] != "OPTIONS"
-        ),
+        is_public=_is_public_method,
         removal=Removal(
             Write(
                 "DeleteMethod",

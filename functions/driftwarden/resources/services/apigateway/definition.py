@@ -33,6 +33,7 @@ _INTEGRATION: Final = {
     "tlsConfig": {"insecureSkipVerification": False},
 }
 """The compared fields with their defaults (PutIntegration reference)."""
+_UNKNOWN_BASE_MODE: Final = ""
 _RESPONSE: Final = ("contentHandling", "responseParameters", "responseTemplates", "selectionPattern")
 _SETTINGS: Final = (
     "api-key-source",
@@ -44,23 +45,32 @@ _SETTINGS: Final = (
 
 def _convert_integration(fields: Properties, responses: Properties) -> dict[str, Any]:
     by_status = {status: select_fields(response, *_RESPONSE) for status, response in responses.items()}
-    return convert_integration(fields, _INTEGRATION) | (
-        {"IntegrationResponses": by_status} if by_status else {}
-    )
+    integration = convert_integration(fields, _INTEGRATION)
+    if by_status:
+        integration["IntegrationResponses"] = by_status
+    return integration
 
 
 def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
-    fields, responses = definition.resolve(value), {}
+    fields = definition.resolve(value)
+    responses = {}
     # A REST API ignores the payload format version.
     others = fields.keys() - {*_INTEGRATION, "payloadFormatVersion", "responses"}
     definition.skipped |= {f"{name} of integrations" for name in others}
     for pattern, item in as_map(fields.get("responses")).items():
         response = definition.resolve(item)
-        if (status := as_text(response.get("statusCode", 200))) in responses:
+        status = as_text(response.get("statusCode", 200))
+        if status in responses:
             raise ValueUnavailable("several integration responses have the same status code")
-        responses[status] = {**response, "selectionPattern": "" if pattern == "default" else pattern}
+        selection_pattern = "" if pattern == "default" else pattern
+        responses[status] = {**response, "selectionPattern": selection_pattern}
+
     # The import drops a mapping that is not text, with a warning.
-    parameters = {k: v for k, v in as_map(fields.get("requestParameters")).items() if isinstance(v, str)}
+    parameters = {
+        name: value
+        for name, value in as_map(fields.get("requestParameters")).items()
+        if isinstance(value, str)
+    }
     return _convert_integration({**fields, "requestParameters": parameters}, responses)
 
 
@@ -79,7 +89,11 @@ def _expand_method(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
 def _get_base_mode(properties: Properties) -> Any:
     """Only `basepath` is documented (ImportRestApi reference), so another spelling has an unknown effect."""
     parameters = as_map(properties.get("Parameters"))
-    return parameters.get("basepath", "" if "basepath" in map(str.lower, parameters) else "ignore")
+    if "basepath" in parameters:
+        return parameters["basepath"]
+    if any(name.lower() == "basepath" for name in parameters):
+        return _UNKNOWN_BASE_MODE
+    return "ignore"
 
 
 def _add_media_types(declared: Any, defined: Any) -> list[Any]:
@@ -88,22 +102,39 @@ def _add_media_types(declared: Any, defined: Any) -> list[Any]:
     return list(dict.fromkeys(str(name).replace("~1", "/") for name in names))
 
 
+def _record_skipped_parts(definition: OpenApiDefinition) -> None:
+    root = definition.root
+    definition.skip_extensions(root, "policy", *_SETTINGS)
+    if root.get("definitions") or as_map(root.get("components")).get("schemas"):
+        definition.skipped.add("models")
+
+    paths = as_map(root.get("paths")).values()
+    if any(isinstance(item, dict) and item.get("parameters") for item in paths):
+        definition.skipped.add("parameters of methods")
+
+
+def _get_api_key_source(definition: OpenApiDefinition) -> Any:
+    key_source = definition.root.get(f"{EXTENSION}api-key-source")
+    if not key_source:
+        return key_source
+    return get_or_unknown(lambda: as_text(key_source).upper())
+
+
 def _expand(source: ExpansionInput) -> Properties:
-    definition, declared, methods = OpenApiDefinition(source), source.record.properties, {}
+    definition = OpenApiDefinition(source)
+    declared = source.record.properties
+    methods = {}
     for method, path, operation in definition.iter_operations(_get_base_mode(declared)):
         if method:
             methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation)
         elif path != "/":
             source.add_gap(("Resources",), "the definition has a path without methods")
-    root, endpoint = definition.root, definition.get_endpoint_configuration()
-    definition.skip_extensions(root, "policy", *_SETTINGS)
-    if root.get("definitions") or as_map(root.get("components")).get("schemas"):
-        definition.skipped.add("models")
-    if any(isinstance(item, dict) and item.get("parameters") for item in as_map(root.get("paths")).values()):
-        definition.skipped.add("parameters of methods")
-    key_source = root.get(f"{EXTENSION}api-key-source")
+
+    root = definition.root
+    endpoint = definition.get_endpoint_configuration()
+    _record_skipped_parts(definition)
     values = definition.finish(
-        ApiKeySourceType=key_source and get_or_unknown(lambda: as_text(key_source).upper()),
+        ApiKeySourceType=_get_api_key_source(definition),
         DefinedAuthorizers=definition.list_authorizers(),
         DefinedMethods=methods,
         DisableExecuteApiEndpoint=endpoint.get("disableExecuteApiEndpoint"),
@@ -115,16 +146,23 @@ def _expand(source: ExpansionInput) -> Properties:
         values["BinaryMediaTypes"] = get_or_unknown(
             _add_media_types, declared.get("BinaryMediaTypes"), media_types
         )
-    kind = as_map(declared.get("Parameters")).get("endpointConfigurationTypes")
-    if endpoints := select_fields({**endpoint, "types": kind and [kind]}, "types", "vpcEndpointIds"):
+
+    types = as_map(declared.get("Parameters")).get("endpointConfigurationTypes")
+    if types:
+        types = [types]
+    if endpoints := select_fields({**endpoint, "types": types}, "types", "vpcEndpointIds"):
         values["EndpointConfiguration"] = endpoints | dict(as_map(declared.get("EndpointConfiguration")))
     return values
 
 
 def _read_method(read: ChildRead, method: Properties) -> dict[str, Any]:
-    kind, authorizer = method.get("authorizationType", "NONE"), method.get("authorizerId")
+    kind = method.get("authorizationType", "NONE")
+    authorizer = method.get("authorizerId")
     # The definition knows authorizers only by name, which is unique within an API.
-    names = {item["id"]: item["name"] for item in read.fetch(LIST_AUTHORIZERS)} if authorizer else {}
+    names = {}
+    if authorizer:
+        names = {item["id"]: item["name"] for item in read.fetch(LIST_AUTHORIZERS)}
+
     result = convert_authorization(kind, names.get(authorizer, authorizer), method.get("authorizationScopes"))
     if integration := method.get("methodIntegration"):
         result["Integration"] = _convert_integration(integration, integration.get("integrationResponses", {}))
@@ -132,12 +170,13 @@ def _read_method(read: ChildRead, method: Properties) -> dict[str, Any]:
 
 
 def _read_methods(read: ChildRead, expected: Properties) -> Properties:
-    return {
-        key: _read_method(read, method)
-        for resource in read.fetch(LIST_RESOURCES)
-        for name, method in resource.get("resourceMethods", {}).items()
-        if (key := f"{name}:{resource['path']}") in expected
-    }
+    methods = {}
+    for resource in read.fetch(LIST_RESOURCES):
+        for http_method, method in resource.get("resourceMethods", {}).items():
+            key = f"{http_method}:{resource['path']}"
+            if key in expected:
+                methods[key] = _read_method(read, method)
+    return methods
 
 
 DEFINITION = Expansion(

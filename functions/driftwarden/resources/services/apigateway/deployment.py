@@ -21,10 +21,11 @@ from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import capitalize_keys
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
 from driftwarden.resources.spec.follow_ups import find_referrers
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tags import is_aws_managed_tag
 from driftwarden.resources.spec.types import Call, Prop
 
-_NAME: Final = "AWS::ApiGateway::Deployment"
+_TYPE_NAME: Final = "AWS::ApiGateway::Deployment"
 _GET_STAGE = Call("GetStage", {"restApiId": REST_API})
 _CONVERT: Final = capitalize_keys("methodSettings", "stageVariableOverrides", "tags", "variables")
 _STAGE_DEFAULTS: Final = {
@@ -47,31 +48,41 @@ def _drop_unset(fields: Properties) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value not in (None, "", [], {})}
 
 
-def _index(items: Any, key: Callable[[Properties], str]) -> dict[str, Properties]:
+def _index_by_key(items: Any, key: Callable[[Properties], str]) -> dict[str, Properties]:
     """Return list elements by key. Raises ValueUnavailable if an element or its key is not known."""
     if isinstance(items, list) and all(isinstance(item, dict) and not is_hidden(key(item)) for item in items):
         return {key(item): item for item in items}
     raise ValueUnavailable("a tag or method setting of StageDescription is masked or unknown")
 
 
+def _expand_method_settings(description: Properties) -> dict[str, Any]:
+    """Return the settings of a `StageDescription` by method. Those at its top level apply to all methods."""
+    entries = _index_by_key(description.get("MethodSettings", []), identify_method_setting)
+    entries[ALL_METHODS] = {**description, **entries.get(ALL_METHODS, {})}
+
+    settings = {}
+    for key, entry in entries.items():
+        settings[key] = _drop_unset({name: entry.get(name) for name in SETTINGS})
+    return _drop_unset(settings)
+
+
 def _expand_stage(source: ExpansionInput) -> Properties:
-    record, declared = source.record, source.record.properties
-    name, api = declared["StageName"], str(declared.get("RestApiId"))
+    record = source.record
+    declared = source.record.properties
+    name = declared["StageName"]
+    api = str(declared.get("RestApiId"))
     fields = declared.get("StageDescription") or {}
     if is_hidden(name) or not isinstance(fields, dict):
         raise ValueUnavailable("the stage's name or description is a reference, masked or unknown")
+
     stages = find_referrers(source.stack, "AWS::ApiGateway::Stage", "RestApiId", api)
     if any(stage.properties.get("StageName") == name for stage in stages):
         return {}  # That resource is compared instead.
-    entries = _index(fields.get("MethodSettings", []), identify_method_setting)
-    entries[ALL_METHODS] = {**fields, **entries.get(ALL_METHODS, {})}
-    tags = _index(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
-    stage = {key: value for key, value in fields.items() if key not in SETTINGS} | {
-        "MethodSettings": _drop_unset(
-            {key: _drop_unset({name: entry.get(name) for name in SETTINGS}) for key, entry in entries.items()}
-        ),
-        "Tags": {key: tag.get("Value", "") for key, tag in tags.items()},
-    }
+
+    stage = {key: value for key, value in fields.items() if key not in SETTINGS}
+    stage["MethodSettings"] = _expand_method_settings(fields)
+    tags = _index_by_key(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
+    stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
     if str(fields.get("CacheClusterEnabled")).lower() != "true":
         stage.pop("CacheClusterSize", None)
     # A canary deployment leaves the stage on its earlier deployment (CreateDeployment reference).
@@ -80,10 +91,10 @@ def _expand_stage(source: ExpansionInput) -> Properties:
     return {"DefinedStages": {str(name): _drop_unset(stage)}}
 
 
-def _select(live: Properties, expected: Any, defaults: Properties) -> dict[str, Any]:
+def _select_compared_fields(live: Properties, expected: Any, defaults: Properties) -> dict[str, Any]:
     """Return the expected fields, and the others that differ from their defaults."""
     changed = [name for name, default in defaults.items() if live.get(name, default) != default]
-    names = (*(expected if isinstance(expected, dict) else ()), *changed)
+    names = (*mapping_or_empty(expected), *changed)
     return _drop_unset({name: live.get(name, defaults.get(name)) for name in names})
 
 
@@ -91,20 +102,27 @@ def _is_edited(name: str, value: Any, inherited: Properties) -> bool:
     """Return whether an undeclared method setting is neither a default nor that of all methods."""
     if value == inherited.get(name):
         return False
-    return bool(value != _SETTING_DEFAULTS[name] if name in _SETTING_DEFAULTS else 0 <= value < _MIN_QUOTA)
+    if name in _SETTING_DEFAULTS:
+        return bool(value != _SETTING_DEFAULTS[name])
+    # The other settings are throttling limits.
+    return bool(0 <= value < _MIN_QUOTA)
 
 
 def _read_method_settings(response: Properties, expected: Properties) -> dict[str, Any]:
     live = {normalize_method_key(key): _CONVERT(settings) for key, settings in response.items()}
-    found = {}
+    found: dict[str, dict[str, Any]] = {}
     for key in {**expected, **live}:
         settings = _SETTING_DEFAULTS | live.get(key, {})
-        inherited = {} if key == ALL_METHODS else live.get(ALL_METHODS, {})
-        found[key] = {
-            name: settings[name]
-            for name in filter(settings.__contains__, SETTINGS)
-            if name in expected.get(key, ()) or _is_edited(name, settings[name], inherited)
-        }
+        inherited = {}
+        if key != ALL_METHODS:
+            inherited = live.get(ALL_METHODS, {})
+
+        found[key] = {}
+        for name in SETTINGS:
+            if name not in settings:
+                continue
+            if name in expected.get(key, ()) or _is_edited(name, settings[name], inherited):
+                found[key][name] = settings[name]
     return _drop_unset(found)
 
 
@@ -112,31 +130,39 @@ def _read_stages(read: ChildRead, expected: Properties) -> Properties:
     ((name, stage),) = expected.items()
     if not (response := read.fetch(_GET_STAGE, stageName=name)):
         return {}
-    live, tags = _CONVERT(response), stage.get("Tags", {})
+
+    live = _CONVERT(response)
+    tags = stage.get("Tags", {})
     live["AccessLogSetting"] = live.get("AccessLogSettings")
     live["MethodSettings"] = _read_method_settings(
         live.get("MethodSettings", {}), stage.get("MethodSettings", {})
     )
-    live["Tags"] = {
-        key: value
-        for key, value in live.get("Tags", {}).items()
-        if key in tags or not (is_aws_managed_tag(key, read.record) or key in read.record.stack_tags)
-    }
-    if (canary := live.get("CanarySettings")) and ("DeploymentId" in stage or "CanarySetting" in stage):
-        live["CanarySetting"] = _select(canary, stage.get("CanarySetting"), _CANARY_DEFAULTS)
-    return {name: _select(live, stage, _STAGE_DEFAULTS)}
+    live_tags = live.get("Tags", {})
+
+    live["Tags"] = {}
+    for key, value in live_tags.items():
+        is_automatic = is_aws_managed_tag(key, read.record) or key in read.record.stack_tags
+        if key in tags or not is_automatic:
+            live["Tags"][key] = value
+
+    canary = live.get("CanarySettings")
+    if canary and ("DeploymentId" in stage or "CanarySetting" in stage):
+        live["CanarySetting"] = _select_compared_fields(canary, stage.get("CanarySetting"), _CANARY_DEFAULTS)
+    return {name: _select_compared_fields(live, stage, _STAGE_DEFAULTS)}
 
 
 def _follow_other_deployments(value: ControlledValue) -> Any:
     """Several stacks can deploy to one stage, as with a shared API. It then serves the latest deployment."""
-    name = next(iter(value.expected), "") if isinstance(value.expected, dict) else ""
+    name = next(iter(mapping_or_empty(value.expected)), "")
     path = (name, "DeploymentId")
     live = get_value(value.actual, path)
-    is_declared = live not in (ABSENT, get_value(value.expected, path)) and any(
-        live in other.physical_id.split("|") and other.properties.get("StageName") == name
-        for other in value.all_stacks.find_by_type(_NAME)
-    )
-    return replace_value(value.expected, path, live) if is_declared else value.expected
+    if live in (ABSENT, get_value(value.expected, path)):
+        return value.expected
+
+    for deployment in value.all_stacks.find_by_type(_TYPE_NAME):
+        if live in deployment.physical_id.split("|") and deployment.properties.get("StageName") == name:
+            return replace_value(value.expected, path, live)
+    return value.expected
 
 
 _STAGE = Expansion(
@@ -156,7 +182,7 @@ _STAGE = Expansion(
 )
 
 DEPLOYMENT = ParentType(
-    name=_NAME,
+    name=_TYPE_NAME,
     camel_case_api=True,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetDeployment", {"restApiId": REST_API, "deploymentId": "{id}"}),),

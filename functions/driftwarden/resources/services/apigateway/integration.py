@@ -19,16 +19,24 @@ def read_integration(context: ResourceRead) -> Any:
     """Return the integration in the baseline's format: API names if captured, else template names."""
     response = context.get("main.methodIntegration")
     if _baseline_uses_api_format(context, "Integration"):
-        return {} if response is ABSENT else response
-    return ABSENT if response is ABSENT else _to_template_format(response)
+        if response is ABSENT:
+            return {}
+        return response
+    if response is ABSENT:
+        return ABSENT
+    return _to_template_format(response)
 
 
 def read_method_responses(context: ResourceRead) -> Any:
     """Return the method responses in the baseline's format: a map by status code, or a template list."""
     response = context.get("main.methodResponses")
     if _baseline_uses_api_format(context, "MethodResponses"):
-        return {} if response is ABSENT else response
-    return ABSENT if response is ABSENT else _to_response_list(response)
+        if response is ABSENT:
+            return {}
+        return response
+    if response is ABSENT:
+        return ABSENT
+    return _to_response_list(response)
 
 
 def _baseline_uses_api_format(context: ResourceRead, name: str) -> bool:
@@ -37,7 +45,9 @@ def _baseline_uses_api_format(context: ResourceRead, name: str) -> bool:
     if observed is None:
         return name not in context.properties
     captured = observed.get(name)
-    return not (isinstance(captured, list) or (isinstance(captured, dict) and _is_template_format(captured)))
+    if isinstance(captured, dict):
+        return not _is_template_format(captured)
+    return not isinstance(captured, list)
 
 
 def _is_template_format(integration: Mapping[str, Any]) -> bool:
@@ -61,7 +71,9 @@ def to_api_format(value: Mapping[str, Any]) -> dict[str, Any]:
         return dict(value)
     result: dict[str, Any] = _METHOD.write(_KEY_CASING.write(value))
     if isinstance(result.get("integrationResponses"), list):
-        result["integrationResponses"] = {str(r.get("statusCode")): r for r in result["integrationResponses"]}
+        result["integrationResponses"] = {
+            str(response.get("statusCode")): response for response in result["integrationResponses"]
+        }
     return result
 
 
@@ -71,7 +83,9 @@ def to_captured_integration(declared: Mapping[str, Any], captured: Any) -> Mappi
         return declared
     result = to_api_format(declared)
     if responses := result.get("integrationResponses"):
-        result["integrationResponses"] = {code: _drop_empty_templates(r) for code, r in responses.items()}
+        result["integrationResponses"] = {
+            code: _drop_empty_templates(response) for code, response in responses.items()
+        }
     return result
 
 

@@ -1,4 +1,4 @@
-"""REST API resources, methods and deployments."""
+"""REST API resources and methods."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from driftwarden.resources.services.apigateway.integration import (
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, ERROR_MESSAGE, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
@@ -67,12 +68,13 @@ def _serialize_integration(integration: Mapping[str, Any]) -> dict[str, Any]:
 
 def _needs_new_integration(reverted: Any, current: Any) -> bool:
     """Match changes that a patch cannot make. PutIntegration would drop the integration responses."""
-    desired, live = (
-        _serialize_integration(side if isinstance(side, Mapping) else {}) for side in (reverted, current)
-    )
+    desired = _serialize_integration(mapping_or_empty(reverted))
+    live = _serialize_integration(mapping_or_empty(current))
     differing = {name for name in {*desired, *live} if desired.get(name) != live.get(name)}
-    removed = differing & _INTEGRATION_SCALARS - desired.keys()
-    return bool(removed | differing - _INTEGRATION_SCALARS - _CLEARED.keys())
+
+    removed_scalars = (differing & _INTEGRATION_SCALARS) - desired.keys()
+    unpatchable = differing - _INTEGRATION_SCALARS - _CLEARED.keys()
+    return bool(removed_scalars or unpatchable)
 
 
 def _put_scopes_last(_: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
@@ -82,7 +84,9 @@ def _put_scopes_last(_: ResourceUpdate, request: dict[str, Any]) -> dict[str, An
 
 def _select_operations(_: ResourceUpdate, request: dict[str, Any], *, removals: bool) -> dict[str, Any]:
     operations = [item for item in request["patchOperations"] if (item["op"] == "remove") is removals]
-    return {**request, "patchOperations": operations} if operations else {}
+    if not operations:
+        return {}
+    return {**request, "patchOperations": operations}
 
 
 _ID_PARAMS: Final = {"restApiId": "{id.0}", "resourceId": "{id.1}", "httpMethod": "{id.2}"}

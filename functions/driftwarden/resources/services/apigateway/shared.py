@@ -28,22 +28,26 @@ def build_arn(path: str, context: ResourceRead) -> str:
     return f"arn:{partition}:apigateway:{context.region}::{context.fill(path)}"
 
 
-def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, ...]]:
-    is_api = record.resource_type == "AWS::ApiGateway::RestApi"
-    api = record.physical_id if is_api else get_text(record, "RestApiId", "REST_API_ID")
+def _get_api_id(record: ResourceState) -> str:
     if "|" in record.physical_id:  # Composite ids start with the API.
-        api = record.physical_id.partition("|")[0]
-    stages = [
-        *(
-            s.physical_id.split("|")[-1]
-            for s in find_referrers(stack, "AWS::ApiGateway::Stage", "RestApiId", api)
-        ),
-        *(
-            get_text(d, "StageName")
-            for d in find_referrers(stack, "AWS::ApiGateway::Deployment", "RestApiId", api)
-        ),
-    ]
-    for stage in [*filter(None, stages)] or ["STAGE_NAME"]:
+        return record.physical_id.partition("|")[0]
+    if record.resource_type == "AWS::ApiGateway::RestApi":
+        return record.physical_id
+    return get_text(record, "RestApiId", "REST_API_ID")
+
+
+def _list_stage_names(api: str, stack: SiblingLookup) -> list[str]:
+    names = []
+    for stage in find_referrers(stack, "AWS::ApiGateway::Stage", "RestApiId", api):
+        names.append(stage.physical_id.split("|")[-1])
+    for deployment in find_referrers(stack, "AWS::ApiGateway::Deployment", "RestApiId", api):
+        names.append(get_text(deployment, "StageName"))
+    return [name for name in names if name]
+
+
+def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, ...]]:
+    api = _get_api_id(record)
+    for stage in _list_stage_names(api, stack) or ["STAGE_NAME"]:
         yield "apigateway", "create-deployment", "--rest-api-id", api, "--stage-name", stage
 
 

@@ -46,7 +46,10 @@ def _list_all_settings(key: str) -> dict[str, Any]:
 def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
     """Return a setting's (path, method) key. `~1` is the root and `*/*` means all methods."""
     path = declared.get("ResourcePath", "/*")
-    return "~1" if path == "/" else path.removeprefix("/"), declared.get("HttpMethod", "*")
+    method = declared.get("HttpMethod", "*")
+    if path == "/":
+        return "~1", method
+    return path.removeprefix("/"), method
 
 
 def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, Any]) -> dict[str, Any]:
@@ -136,17 +139,21 @@ def identify_method_setting(declared: Mapping[str, Any]) -> str:
 def _list_overrides(read: ChildRead) -> Iterator[Child]:
     """Yield the settings of undeclared methods, and undeclared features that are on for declared ones."""
     live = (read.fetch(_GET_STAGE) or {}).get("methodSettings", {})
-    declared: dict[str, Any] = {ALL_METHODS: {}} | {
-        identify_method_setting(entry): entry for entry in read.properties.get("MethodSettings") or ()
-    }
+    declared: dict[str, Any] = {ALL_METHODS: {}}
+    for setting in read.properties.get("MethodSettings") or ():
+        declared[identify_method_setting(setting)] = setting
+
     for key, settings in live.items():
         entry = declared.get(normalize_method_key(key))
         if entry is None:
             yield {"path": key, **settings, "undo": {"op": "remove", "path": f"/{key}"}}
             continue
         for name, off in _SWITCHED_OFF.items():
-            field, path = to_camel_case(name), "/".join((key, *SETTINGS[name]))
-            inherited = off if key == ALL_METHODS else live.get(ALL_METHODS, {}).get(field)
+            field = to_camel_case(name)
+            path = "/".join((key, *SETTINGS[name]))
+            inherited = off
+            if key != ALL_METHODS:
+                inherited = live.get(ALL_METHODS, {}).get(field)
             if name not in entry and settings.get(field, off) not in (off, inherited):
                 undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
                 yield {"path": path, field: settings[field], "undo": undo}

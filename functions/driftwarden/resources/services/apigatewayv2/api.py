@@ -24,8 +24,7 @@ from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -34,11 +33,14 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_
 
 def _read_deployment_id(context: ResourceRead) -> Any:
     """Read the deployment id only if it is declared, because auto-deploy keeps changing it."""
-    return context.get("main.DeploymentId") if "DeploymentId" in context.properties else ABSENT
+    if "DeploymentId" not in context.properties:
+        return ABSENT
+    return context.get("main.DeploymentId")
 
 
 def _build_tag_write(path: str) -> TagWrite:
-    params, actions = {"ResourceArn": partial(build_arn, path)}, ("apigateway:POST", "apigateway:DELETE")
+    params = {"ResourceArn": partial(build_arn, path)}
+    actions = ("apigateway:POST", "apigateway:DELETE")
     return TagWrite("TagResource", "UntagResource", params, serialize_tags=tag_map, actions=actions)
 
 
@@ -89,7 +91,7 @@ API = ParentType(
         Dependency(
             ("CorsConfiguration.AllowCredentials",),
             on=("CorsConfiguration.AllowOrigins",),
-            when=lambda api: "*" in list_or_empty(get_path(api, "CorsConfiguration.AllowOrigins")),
+            when=lambda api: "*" in get_list(api, "CorsConfiguration.AllowOrigins"),
             reason="it cannot be combined with the origin *",
             value=False,
             evidence=ERROR_MESSAGE,

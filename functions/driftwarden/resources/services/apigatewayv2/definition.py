@@ -64,22 +64,30 @@ def _expand_route(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
 
 def _add_tags(declared: Any, defined: Any) -> dict[str, Any]:
     """A tag without the extension gets an empty value (Developer Guide, "x-amazon-apigateway-tag-value")."""
-    tags = map(as_map, as_list(defined))
-    return {as_text(tag.get("name")): tag.get(f"{EXTENSION}tag-value", "") for tag in tags} | {
-        **as_map(declared)
-    }
+    tags = {}
+    for item in as_list(defined):
+        tag = as_map(item)
+        tags[as_text(tag.get("name"))] = tag.get(f"{EXTENSION}tag-value", "")
+    return {**tags, **as_map(declared)}
 
 
 def _expand(source: ExpansionInput) -> Properties:
-    definition, declared, routes = OpenApiDefinition(source), source.record.properties, {}
+    definition = OpenApiDefinition(source)
+    declared = source.record.properties
+    routes = {}
     for method, path, operation in definition.iter_operations(declared.get("BasePath", "ignore")):
-        is_default = method == "ANY" and path.endswith("/$default")
-        if method:
-            key = "$default" if is_default else f"{method}:{path}"
-            routes[key] = get_or_unknown(_expand_route, definition, operation)
-    root, authorizers = definition.root, definition.list_authorizers()
+        if not method:
+            continue
+        key = f"{method}:{path}"
+        if method == "ANY" and path.endswith("/$default"):
+            key = "$default"
+        routes[key] = get_or_unknown(_expand_route, definition, operation)
+
+    root = definition.root
+    authorizers = definition.list_authorizers()
     for name in authorizers.keys() - {get_value(route, ("Authorizer",)) for route in routes.values()}:
         authorizers[name] = format_unknown("an import may skip an authorizer that no route names")
+
     definition.skip_extensions(root, "cors", "endpoint-configuration", "importexport-version")
     values = definition.finish(
         CorsConfiguration=get_or_unknown(lambda: select_fields(as_map(root.get(f"{EXTENSION}cors")), *_CORS)),
@@ -95,22 +103,29 @@ def _expand(source: ExpansionInput) -> Properties:
 
 
 def _to_definition_format(item: Properties) -> dict[str, Any]:
-    return {
-        _DEFINITION_NAMES.get(name, to_camel_case(name)): (
-            _to_definition_format(value) if name in ("JwtConfiguration", "TlsConfig") else value
-        )
-        for name, value in item.items()
-    }
+    fields = {}
+    for name, value in item.items():
+        key = _DEFINITION_NAMES.get(name, to_camel_case(name))
+        if name in ("JwtConfiguration", "TlsConfig"):
+            fields[key] = _to_definition_format(value)
+        else:
+            fields[key] = value
+    return fields
 
 
 def _read_route(read: ChildRead, route: Properties) -> dict[str, Any]:
-    kind, authorizer = route.get("AuthorizationType", "NONE"), route.get("AuthorizerId")
+    kind = route.get("AuthorizationType", "NONE")
+    authorizer = route.get("AuthorizerId")
     # The definition knows authorizers only by name, which is unique within an API.
-    names = (
-        {item["AuthorizerId"]: item["Name"] for item in read.fetch(LIST_AUTHORIZERS)} if authorizer else {}
-    )
+    names = {}
+    if authorizer:
+        names = {item["AuthorizerId"]: item["Name"] for item in read.fetch(LIST_AUTHORIZERS)}
+
     result = convert_authorization(kind, names.get(authorizer, authorizer), route.get("AuthorizationScopes"))
-    for integration in read.fetch(_LIST_INTEGRATIONS) if route.get("Target") else ():
+    if not route.get("Target"):
+        return result
+
+    for integration in read.fetch(_LIST_INTEGRATIONS):
         if route["Target"] == f"integrations/{integration['IntegrationId']}":
             result["Integration"] = convert_integration(_to_definition_format(integration), _INTEGRATION)
     return result
@@ -122,7 +137,8 @@ def _read_routes(read: ChildRead, expected: Properties) -> Properties:
 
 
 def _read_authorizers(read: ChildRead, expected: Properties) -> Properties:
-    return select_authorizers(list(map(_to_definition_format, read.fetch(LIST_AUTHORIZERS))), expected, 0)
+    live = [_to_definition_format(authorizer) for authorizer in read.fetch(LIST_AUTHORIZERS)]
+    return select_authorizers(live, expected, default_ttl=0)
 
 
 DEFINITION = Expansion(

@@ -22,7 +22,9 @@ def _drop_unused_tls(value: ControlledValue) -> Any:
     """API Gateway discards the TLS configuration of an integration that has no VPC link."""
     types = (get_setting(value.record, "ConnectionType"), value.live.get("ConnectionType", ABSENT))
     is_public = all(item in (ABSENT, "INTERNET") for item in types)
-    return ABSENT if is_public and value.actual is ABSENT else value.expected
+    if is_public and value.actual is ABSENT:
+        return ABSENT
+    return value.expected
 
 
 def _read_response_parameters(context: ResourceRead) -> Any:
@@ -35,28 +37,28 @@ def _read_response_parameters(context: ResourceRead) -> Any:
 
 def _convert_mappings(flat: Mapping[str, str], declared: Any) -> Any:
     """Convert the API's map to CloudFormation's list, keeping the template's order and value types."""
-    entries = declared.get("ResponseParameters") if isinstance(declared, Mapping) else []
+    entries: Any = []
+    if isinstance(declared, Mapping):
+        entries = declared.get("ResponseParameters")
     if not isinstance(entries, list):
         return flat
+
     declared_sources = {
         entry["Destination"]: entry.get("Source") for entry in entries if entry.get("Destination") in flat
     }
     rest = sorted(destination for destination in flat if destination not in declared_sources)
-    pairs = [
-        (destination, flat[destination], declared_sources.get(destination))
-        for destination in (*declared_sources, *rest)
-    ]
-    return {
-        "ResponseParameters": [{"Destination": d, "Source": _match_declared_type(s, w)} for d, s, w in pairs]
-    }
+
+    parameters = []
+    for destination in (*declared_sources, *rest):
+        source = _match_declared_type(flat[destination], declared_sources.get(destination))
+        parameters.append({"Destination": destination, "Source": source})
+    return {"ResponseParameters": parameters}
 
 
 def _match_declared_type(response: str, declared: Any) -> Any:
-    return (
-        declared
-        if isinstance(declared, bool | int | float) and number.write(declared) == response
-        else response
-    )
+    if isinstance(declared, bool | int | float) and number.write(declared) == response:
+        return declared
+    return response
 
 
 def _build_id_params(context: ResourceRead) -> Any:
@@ -71,10 +73,9 @@ def _serialize_response_parameters(responses: Mapping[str, Mapping[str, Any]]) -
 
 def _flatten_mappings(mappings: Mapping[str, Any]) -> dict[str, str]:
     entries = mappings.get("ResponseParameters")
-    pairs = (
-        ((e["Destination"], e["Source"]) for e in entries) if isinstance(entries, list) else mappings.items()
-    )
-    return {destination: number.write(source) for destination, source in pairs}
+    if isinstance(entries, list):
+        return {entry["Destination"]: number.write(entry["Source"]) for entry in entries}
+    return {destination: number.write(source) for destination, source in mappings.items()}
 
 
 # One request, because the valid parameters depend on the type and subtype.

@@ -27,7 +27,9 @@ def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], An
 
     def read(context: ResourceRead) -> Any:
         kind = context.get("main.AuthorizationType", "NONE")
-        return ABSENT if kind == "NONE" else context.get(f"main.{field}", default)
+        if kind == "NONE":
+            return ABSENT
+        return context.get(f"main.{field}", default)
 
     return read
 
@@ -37,6 +39,7 @@ def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[
     kind = update.get_desired("AuthorizationType")
     if update.is_unset("AuthorizationType"):
         raise UpdateFailed("the expected values have no authorization type for the route")
+
     request["AuthorizationType"] = kind
     if kind in _WITH_AUTHORIZER:
         request["AuthorizerId"] = update.desired.get("AuthorizerId", "")

@@ -18,22 +18,32 @@ def clear_extra_keys(*names: str) -> Callable[[ResourceUpdate, dict[str, Any]], 
     """Build a request finalizer that sends extra keys of these maps empty, since AWS keeps omitted keys."""
 
     def finalize(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-        live = {name: update.get(f"main.{name}", {}) for name in names if name in request}
-        cleared = {
-            name: {key: type(value)() for key, value in entries.items()} for name, entries in live.items()
-        }
-        return request | {name: blanks | request[name] for name, blanks in cleared.items()}
+        result = dict(request)
+        for name in names:
+            if name in request:
+                live = update.get(f"main.{name}", {})
+                # The empty value has the type of the live one: "" or {}.
+                cleared = {key: type(value)() for key, value in live.items()}
+                result[name] = cleared | request[name]
+        return result
 
     return finalize
 
 
 def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, ...]]:
-    is_api = record.resource_type == "AWS::ApiGatewayV2::Api"
-    api = record.physical_id if is_api else get_text(record, "ApiId", "API_ID")
+    if record.resource_type == "AWS::ApiGatewayV2::Api":
+        api = record.physical_id
+    else:
+        api = get_text(record, "ApiId", "API_ID")
+
+    command = ("apigatewayv2", "create-deployment", "--api-id", api, "--stage-name")
     stages = find_referrers(stack, "AWS::ApiGatewayV2::Stage", "ApiId", api)
-    manual = [stage for stage in stages if stage.properties.get("AutoDeploy") not in (True, "true")]
-    for name in [stage.physical_id.split("|")[-1] for stage in manual] if stages else ["STAGE_NAME"]:
-        yield "apigatewayv2", "create-deployment", "--api-id", api, "--stage-name", name
+    if not stages:
+        yield *command, "STAGE_NAME"
+
+    for stage in stages:
+        if stage.properties.get("AutoDeploy") not in (True, "true"):
+            yield *command, stage.physical_id.split("|")[-1]
 
 
 def require_deployment(*excluded: str) -> FollowUp:

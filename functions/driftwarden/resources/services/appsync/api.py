@@ -77,11 +77,8 @@ _LIST_RESOLVERS = list_call("ListResolvers", {"apiId": "{name}"}, "resolvers")
 
 def _list_resolvers(read: ChildRead) -> Iterator[Child]:
     for item in read.fetch(_LIST_TYPES):
-        if (
-            not item.get("definition", "")
-            .lstrip()
-            .startswith(("input ", "enum ", "union ", "scalar ", "schema "))
-        ):
+        definition = item.get("definition", "").lstrip()
+        if not definition.startswith(("input ", "enum ", "union ", "scalar ", "schema ")):
             yield from read.fetch(_LIST_RESOLVERS, typeName=item["name"])
 
 
@@ -190,10 +187,13 @@ def _extract_schema(response: Mapping[str, Any], _: ResourceRead) -> Any:
 
 def _read_definition(context: ResourceRead) -> Any:
     """Return the formatted live schema, or the template's text if only the formatting differs."""
-    live, declared = context.get("main"), context.get("props.Definition")
+    live = context.get("main")
+    declared = context.get("props.Definition")
     if not isinstance(declared, str):
         return _format_schema(live)
-    return declared if _format_schema(declared) == _format_schema(live) else _format_schema(live)
+    if _format_schema(declared) == _format_schema(live):
+        return declared
+    return _format_schema(live)
 
 
 def _format_schema(definition: str) -> str:
@@ -246,7 +246,10 @@ GRAPHQL_SCHEMA = ResourceType(
 def _round_expiry(key: Mapping[str, Any]) -> Any:
     """AppSync rounds an expiry down to the hour (AWS AppSync API, CreateApiKey)."""
     expires = key.get("Expires")
-    return int(seconds) // 3600 * 3600 if isinstance(seconds := number(expires), int | float) else expires
+    seconds = number(expires)
+    if not isinstance(seconds, int | float):
+        return expires
+    return int(seconds) // 3600 * 3600
 
 
 API_KEY = ResourceType(

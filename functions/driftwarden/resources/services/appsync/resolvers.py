@@ -52,7 +52,9 @@ DATA_SOURCE = ResourceType(
 
 
 def _read_data_source_name(context: ResourceRead) -> Any:
-    return ABSENT if _is_pipeline(context) else context.get("main.dataSourceName", "") or ABSENT
+    if _is_pipeline(context):
+        return ABSENT
+    return context.get("main.dataSourceName", "") or ABSENT
 
 
 def _read_pipeline(context: ResourceRead) -> Any:
@@ -70,19 +72,27 @@ def _runs_code(context: ResourceRead) -> bool:
 
 
 def _read_code(context: ResourceRead) -> Any:
-    return context.get("main.code", "") if _runs_code(context) else ABSENT
+    if not _runs_code(context):
+        return ABSENT
+    return context.get("main.code", "")
 
 
 def _read_runtime(context: ResourceRead) -> Any:
-    return capitalize_keys()(context.get("main.runtime")) if _runs_code(context) else ABSENT
+    if not _runs_code(context):
+        return ABSENT
+    return capitalize_keys()(context.get("main.runtime"))
 
 
 def _read_request_template(context: ResourceRead) -> Any:
-    return ABSENT if _runs_code(context) else context.get("main.requestMappingTemplate", "")
+    if _runs_code(context):
+        return ABSENT
+    return context.get("main.requestMappingTemplate", "")
 
 
 def _read_response_template(context: ResourceRead) -> Any:
-    return ABSENT if _runs_code(context) else context.get("main.responseMappingTemplate", "")
+    if _runs_code(context):
+        return ABSENT
+    return context.get("main.responseMappingTemplate", "")
 
 
 _CODE_IN_S3: Final = tuple(

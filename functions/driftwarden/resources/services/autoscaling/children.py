@@ -49,11 +49,10 @@ def _is_scaling_plan_policy(plan: ResourceState, policy: Child) -> bool:
 def _list_scheduled_actions(read: ChildRead) -> Iterator[Child]:
     for action in read.fetch(_LIST_ACTIONS):
         # The start time of a recurring action is its next run.
-        yield {
-            name: value
-            for name, value in action.items()
-            if name != "StartTime" or not action.get("Recurrence")
-        }
+        fields = dict(action)
+        if action.get("Recurrence"):
+            fields.pop("StartTime", None)
+        yield fields
 
 
 def _declare_actions(group: ResourceState, actions: list[Child]) -> Iterator[ResourceState]:

@@ -42,15 +42,12 @@ def _find_attached(record: ResourceState, stack: SiblingLookup, kind: str) -> li
 
 def _has_capacity_provider(record: ResourceState, stack: SiblingLookup, feature: str) -> bool:
     """Return whether an ECS capacity provider uses the group without disabling the feature at this path."""
-    providers = (
-        other.properties.get("AutoScalingGroupProvider")
-        for other in stack.find_by_type("AWS::ECS::CapacityProvider")
-    )
-    return any(
-        refers_to(get_path(provider, "AutoScalingGroupArn"), record, "AutoScalingGroupName")
-        and get_path(provider, feature) != "DISABLED"
-        for provider in providers
-    )
+    for other in stack.find_by_type("AWS::ECS::CapacityProvider"):
+        provider = other.properties.get("AutoScalingGroupProvider")
+        uses_group = refers_to(get_path(provider, "AutoScalingGroupArn"), record, "AutoScalingGroupName")
+        if uses_group and get_path(provider, feature) != "DISABLED":
+            return True
+    return False
 
 
 def find_managed_hooks(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
@@ -60,6 +57,7 @@ def find_managed_hooks(record: ResourceState, stack: SiblingLookup) -> Iterator[
             yield MatchByField("LifecycleHookName", name.rpartition("|")[2])
     if _has_capacity_provider(record, stack, "ManagedDraining"):
         yield MatchByField("LifecycleHookName", _ECS_DRAINING_HOOK)
+
     for group in stack.find_by_type("AWS::CodeDeploy::DeploymentGroup"):
         names = list_or_empty(group.properties.get("AutoScalingGroups"))
         if any(refers_to(name, record, "AutoScalingGroupName") for name in names):
@@ -84,43 +82,52 @@ def _list_scheduled(record: ResourceState, stack: SiblingLookup, name: str) -> l
 
 def accept_scheduled_size(name: str) -> Controller:
     """Build a rule that accepts the values to which any stack's scheduled actions set a size property."""
-    return accept_if(
-        lambda value: (
-            str(value.actual) != str(value.expected)
-            and any(
-                str(value.actual) in map(str, _list_scheduled(value.record, stack, name))
-                for stack in (value.stack, value.other_stacks)
-            )
-        )
-    )
+
+    def is_scheduled(value: ControlledValue) -> bool:
+        if str(value.actual) == str(value.expected):
+            return False
+        for stack in (value.stack, value.other_stacks):
+            sizes = _list_scheduled(value.record, stack, name)
+            if str(value.actual) in map(str, sizes):
+                return True
+        return False
+
+    return accept_if(is_scheduled)
 
 
 def find_capacity_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
     """Yield the desired capacities that schedules set, and the group's bounds if it scales dynamically."""
-    lows, highs, desired = (
-        _list_scheduled(record, stack, name) for name in ("MinSize", "MaxSize", "DesiredCapacity")
-    )
+    lows = _list_scheduled(record, stack, "MinSize")
+    highs = _list_scheduled(record, stack, "MaxSize")
+    desired = _list_scheduled(record, stack, "DesiredCapacity")
     # A schedule that moves a bound past the capacity also moves the capacity to that bound.
-    yield from ((size, size) for size in (*lows, *highs, *desired))
-    tags = list_or_empty(record.properties.get("Tags"))
-    if (
-        _find_attached(record, stack, "ScalingPolicy")
-        or _has_capacity_provider(record, stack, "ManagedScaling.Status")
-        or any(map(MatchByField("Key", "k8s.io/cluster-autoscaler/enabled"), tags))
-    ):
+    for size in (*lows, *highs, *desired):
+        yield size, size
+
+    if _scales_dynamically(record, stack):
         yield from product([get_setting(record, "MinSize"), *lows], [get_setting(record, "MaxSize"), *highs])
+
+
+def _scales_dynamically(record: ResourceState, stack: SiblingLookup) -> bool:
+    if _find_attached(record, stack, "ScalingPolicy"):
+        return True
+    if _has_capacity_provider(record, stack, "ManagedScaling.Status"):
+        return True
+    tags = list_or_empty(record.properties.get("Tags"))
+    return any(get_path(tag, "Key") == "k8s.io/cluster-autoscaler/enabled" for tag in tags)
 
 
 def _is_next_occurrence(value: ControlledValue) -> bool:
     """Match a later start time of a recurring action, for which AWS reports the next run."""
     # A cron expression recurs within a year.
-    years = {str(value.expected)[:4], str(datetime.now(UTC).year + 1)}
-    is_time = str(value.actual).endswith("Z") and str(value.actual)[:4] <= max(years)
-    return (
-        is_time
-        and "Recurrence" in value.record.properties
-        and is_later_version(value.expected, value.actual, fixed_parts=0)
-    )
+    expected_year = str(value.expected)[:4]
+    next_year = str(datetime.now(UTC).year + 1)
+    start_time = str(value.actual)
+    if not start_time.endswith("Z") or start_time[:4] > max(expected_year, next_year):
+        return False
+
+    is_recurring = "Recurrence" in value.record.properties
+    return is_recurring and is_later_version(value.expected, value.actual, fixed_parts=0)
 
 
 SCHEDULED_ACTION = ResourceType(

@@ -21,29 +21,43 @@ def drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> 
     """
     if update.desired.get("VPCZoneIdentifier"):
         request.pop("AvailabilityZones", None)
-    drifted = {name: request.pop(name) for name in _TEMPLATES if name in request}
+
+    drifted = {}
+    for name in _TEMPLATES:
+        if name in request:
+            drifted[name] = request.pop(name)
+
     configured = [name for name in drifted if not update.is_unset(name)]
     declared = [name for name in configured if name in update.record.properties] or configured
     if drifted and not declared:
         raise UpdateFailed("the expected values have no launch template or mixed instances policy")
-    request |= {name: _drop_redundant_template_name(drifted[name]) for name in declared[:1]}
-    return request if len(request) > 1 else {}
+    if declared:
+        chosen = declared[0]
+        request[chosen] = _drop_redundant_template_name(drifted[chosen])
+
+    # A request with only the group's name would change nothing.
+    if len(request) > 1:
+        return request
+    return {}
 
 
 def _drop_redundant_template_name(value: Any) -> Any:
     """Keep only the id of a launch template; the API rejects id and name together."""
     if isinstance(value, Mapping):
-        both = {"LaunchTemplateId", "LaunchTemplateName"} <= value.keys()
-        kept = (k for k in value if not (both and k == "LaunchTemplateName"))
-        return {k: _drop_redundant_template_name(value[k]) for k in kept}
-    return [_drop_redundant_template_name(item) for item in value] if isinstance(value, list) else value
+        fields = {name: _drop_redundant_template_name(item) for name, item in value.items()}
+        if "LaunchTemplateId" in fields:
+            fields.pop("LaunchTemplateName", None)
+        return fields
+    if not isinstance(value, list):
+        return value
+    return [_drop_redundant_template_name(item) for item in value]
 
 
 def _limit_capacity(group: Properties) -> float:
     capacity = get_number(group, "DesiredCapacity", 0)
-    return min(
-        max(capacity, get_number(group, "MinSize", capacity)), get_number(group, "MaxSize", float("inf"))
-    )
+    minimum = get_number(group, "MinSize", capacity)
+    maximum = get_number(group, "MaxSize", float("inf"))
+    return min(max(capacity, minimum), maximum)
 
 
 GROUP_DEPENDENCIES: Final = (

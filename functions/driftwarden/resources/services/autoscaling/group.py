@@ -1,4 +1,4 @@
-"""Amazon EC2 Auto Scaling."""
+"""Auto Scaling groups."""
 
 from __future__ import annotations
 
@@ -69,11 +69,15 @@ def _convert_notifications(configurations: list[Mapping[str, Any]]) -> list[dict
 def _convert_single_notification(configurations: list[Mapping[str, Any]]) -> Any:
     """Convert to the legacy property, which holds only one topic."""
     found = _convert_notifications(configurations)
-    return found[0] if len(found) == 1 else ABSENT
+    if len(found) != 1:
+        return ABSENT
+    return found[0]
 
 
 def _convert_traffic_sources(sources: list[Mapping[str, Any]]) -> Any:
-    kept = [s for s in sources if s.get("Identifier") and s.get("Type") not in _LOAD_BALANCERS]
+    kept = [
+        source for source in sources if source.get("Identifier") and source.get("Type") not in _LOAD_BALANCERS
+    ]
     return sort_by("Identifier")(map_items(pick("Identifier", "Type"))(kept))
 
 
@@ -113,25 +117,29 @@ def _find_changed_propagation(live_tags: Any, declared: Any) -> dict[str, bool]:
     return {key: on for key, on in _get_propagation(live_tags).items() if desired.get(key, on) != on}
 
 
-def _read_tags(context: ResourceRead) -> Any:
+def read_tags(context: ResourceRead) -> Any:
     """Read tags. cdkd does not capture PropagateAtLaunch, so with a capture add it only where declared."""
     live_tags = context.get("main.Tags")
     if live_tags is ABSENT:
         return ABSENT
     if context.record.observed is None:
         return map_items(pick("Key", "Value", "PropagateAtLaunch"))(live_tags)
-    live, declared = _get_propagation(live_tags), _get_propagation(context.get("props.Tags", []))
+
+    live = _get_propagation(live_tags)
+    declared = _get_propagation(context.get("props.Tags", []))
     propagation = {key: {"PropagateAtLaunch": live[key]} for key in live.keys() & declared.keys()}
     return [{**tag, **propagation.get(tag["Key"], {})} for tag in tag_list(live_tags)]
 
 
-def _update_tags(update: ResourceUpdate) -> None:
+def update_tags(update: ResourceUpdate) -> None:
     """Update tags, taking the required PropagateAtLaunch from the template or the live tag."""
     to_set, extra = update.diff_tags()
     group = {"ResourceId": update.id, "ResourceType": "auto-scaling-group"}
     if extra:
         update.call("DeleteTags", {"Tags": [{**group, "Key": key} for key in extra]})
-    live_tags, declared = update.get("main.Tags", []), update.record.properties.get("Tags")
+
+    live_tags = update.get("main.Tags", [])
+    declared = update.record.properties.get("Tags")
     changed_keys = _find_changed_propagation(live_tags, declared).keys() - set(extra)
     to_set = {tag["Key"]: tag.get("Value", "") for tag in live_tags if tag["Key"] in changed_keys} | to_set
     if to_set:
@@ -144,10 +152,11 @@ def _update_tags(update: ResourceUpdate) -> None:
 
 
 _ATTACHED: Final = {
-    "LoadBalancerNames": ("LoadBalancers", "LoadBalancerNames"),
-    "TargetGroupARNs": ("LoadBalancerTargetGroups", "TargetGroupARNs"),
-    "TrafficSources": ("TrafficSources", "TrafficSources"),
+    "LoadBalancerNames": "LoadBalancers",
+    "TargetGroupARNs": "LoadBalancerTargetGroups",
+    "TrafficSources": "TrafficSources",
 }
+"""By property, the suffix of its Attach and Detach operations."""
 
 
 def _update_attachments(update: ResourceUpdate) -> None:
@@ -156,24 +165,25 @@ def _update_attachments(update: ResourceUpdate) -> None:
         ("Attach", update.desired, update.live),
         ("Detach", update.live, update.desired),
     ):
-        for name, (suffix, field) in _ATTACHED.items():
+        for name, suffix in _ATTACHED.items():
             items = [item for item in source.get(name) or () if item not in (other.get(name) or ())]
             if items and update.differs(name):
-                update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, field: items})
+                update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, name: items})
 
 
 def _update_metrics(update: ResourceUpdate) -> None:
     """Enable and disable metrics. An entry without `Metrics` means all metrics."""
     desired, live = map(_flatten_metrics, update.get_values("MetricsCollection"))
     group = {"AutoScalingGroupName": update.id}
-    for granularity in sorted({granularity for granularity, _ in desired - live}):
-        metrics = sorted(
-            metric
-            for metric_granularity, metric in desired - live
-            if metric_granularity == granularity and metric != _ALL_METRICS
-        )
-        metric_params = {"Metrics": metrics} if metrics else {}
-        update.call("EnableMetricsCollection", {**group, "Granularity": granularity, **metric_params})
+
+    missing = sorted(desired - live)
+    for granularity in sorted({granularity for granularity, _ in missing}):
+        request: dict[str, Any] = {**group, "Granularity": granularity}
+        metrics = [metric for period, metric in missing if period == granularity and metric != _ALL_METRICS]
+        if metrics:
+            request["Metrics"] = metrics
+        update.call("EnableMetricsCollection", request)
+
     extra = sorted(metric for _, metric in live - desired)
     if extra and not any(metric == _ALL_METRICS for _, metric in desired):
         update.call("DisableMetricsCollection", {**group, "Metrics": extra})
@@ -201,7 +211,7 @@ _DETACH_WARNING = RevertWarning(
 )
 _ATTACH = CustomWrite(
     _update_attachments,
-    tuple(verb + suffix for suffix, _ in _ATTACHED.values() for verb in ("Attach", "Detach")),
+    tuple(verb + suffix for suffix in _ATTACHED.values() for verb in ("Attach", "Detach")),
 )
 _METRICS = CustomWrite(_update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
 _HOOKS = ListWrite("PutLifecycleHook", "DeleteLifecycleHook", _ID_PARAMS, key="LifecycleHookName")
@@ -209,7 +219,7 @@ _HOOKS = ListWrite("PutLifecycleHook", "DeleteLifecycleHook", _ID_PARAMS, key="L
 _NOTIFICATIONS = ListWrite(
     "PutNotificationConfiguration", "DeleteNotificationConfiguration", _ID_PARAMS, key="TopicARN"
 )
-_TAG = CustomWrite(_update_tags, ("CreateOrUpdateTags", "DeleteTags"))
+_TAG = CustomWrite(update_tags, ("CreateOrUpdateTags", "DeleteTags"))
 
 
 _ATTACHED_IDS = Prop(empty=[], write=_ATTACH, warn=_DETACH_WARNING, owned_by=find_traffic_source_ids)
@@ -356,7 +366,7 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "PlacementGroup": Prop(non_empty(), write=_GROUP, unset=""),
         "ServiceLinkedRoleARN": Prop(write=_GROUP),
-        "Tags": Prop(read=_read_tags, empty=[], write=_TAG),
+        "Tags": Prop(read=read_tags, empty=[], write=_TAG),
         "TargetGroupARNs": _ATTACHED_IDS,
         "TerminationPolicies": Prop(
             empty=[], write=_GROUP, unset=["Default"], initial_value=["Default"], evidence=RECORDED

@@ -25,24 +25,32 @@ def _unwrap_items(item: ConvertFunction = as_is, *, enabled: bool = False) -> Co
 
     def read(wrapper: Any) -> Any:
         has_items = isinstance(wrapper, Mapping) and wrapper.get("Items") is not None
-        return map_items(item)(wrapper["Items"]) if has_items else wrapper
+        if not has_items:
+            return wrapper
+        return map_items(item)(wrapper["Items"])
 
     def write(values: Any) -> Any:
         if not isinstance(values, list):
             return values
-        enabled_field = {"Enabled": bool(values)} if enabled else {}
         items = [to_request_value(item, value) for value in values]
-        return {**enabled_field, "Quantity": len(items), "Items": items}
+        wrapper = {"Quantity": len(items), "Items": items}
+        if enabled:
+            return {"Enabled": bool(values), **wrapper}
+        return wrapper
 
     return Converter(read=read, write=write)
 
 
 def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    result: dict[str, Any] = _BEHAVIOR({k: v for k, v in behavior.items() if k != "CachedMethods"})
+    result: dict[str, Any] = _BEHAVIOR(
+        {name: value for name, value in behavior.items() if name != "CachedMethods"}
+    )
     methods = behavior.get("AllowedMethods")
     if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
         # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
-        result["AllowedMethods"] = _unwrap_items()({k: v for k, v in methods.items() if k != "CachedMethods"})
+        result["AllowedMethods"] = _unwrap_items()(
+            {name: value for name, value in methods.items() if name != "CachedMethods"}
+        )
         result["CachedMethods"] = _unwrap_items()(methods["CachedMethods"])
     return result
 
@@ -84,13 +92,20 @@ _ORIGIN: Final = chain(
 
 
 def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
-    return {k: v for k, v in rename_fields({"Items": "Locations"})(restriction).items() if k != "Quantity"}
+    return {
+        name: value
+        for name, value in rename_fields({"Items": "Locations"})(restriction).items()
+        if name != "Quantity"
+    }
 
 
 def _write_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
-    locations = restriction.get("Locations") or []
-    wrapper = {"Quantity": len(locations)} | ({"Items": locations} if locations else {})
-    return {k: v for k, v in restriction.items() if k != "Locations"} | wrapper
+    result = dict(restriction)
+    locations = result.pop("Locations", None) or []
+    result["Quantity"] = len(locations)
+    if locations:
+        result["Items"] = locations
+    return result
 
 
 _RESTRICTION: Final = Converter(read=_read_restriction, write=_write_restriction)
@@ -117,14 +132,21 @@ CONFIG: Final = chain(
 
 def convert_config(config: Mapping[str, Any]) -> Any:
     """Convert the API's configuration to the `DistributionConfig` property, as cdkd captures it."""
-    return CONFIG({k: v for k, v in config.items() if k != "CallerReference"})
+    return CONFIG({name: value for name, value in config.items() if name != "CallerReference"})
 
 
 def unwrap_empty_lists(value: Any) -> Any:
     """Replace the wrappers without `Items`, which cdkd captures as they are, with a template's empty list."""
+    if isinstance(value, list):
+        return [unwrap_empty_lists(item) for item in value]
     if not isinstance(value, Mapping):
-        return list(map(unwrap_empty_lists, value)) if isinstance(value, list) else value
+        return value
     if value.get("Quantity") == 0 and value.keys() <= {"Enabled", "Quantity"}:
         return []
-    # A template has the wrappers of OriginGroups too.
-    return {k: v if k == "OriginGroups" else unwrap_empty_lists(v) for k, v in value.items()}
+
+    result = dict(value)
+    for name, item in value.items():
+        # A template has the wrappers of OriginGroups too.
+        if name != "OriginGroups":
+            result[name] = unwrap_empty_lists(item)
+    return result

@@ -14,8 +14,7 @@ from driftwarden.resources.spec.dependencies import (
     mutually_exclusive,
     only_with,
 )
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, UNDOCUMENTED
 
 LEGACY_CERTIFICATE_FIELDS: Final = ("Certificate", "CertificateSource")
@@ -38,12 +37,11 @@ _REPLACED_BY: Final = {
 
 def list_replaced_fields(value: Mapping[str, Any]) -> set[str]:
     """Return the API fields that cannot be combined with those of a behavior, origin or certificate."""
-    return {
-        name
-        for field, names in _REPLACED_BY.items()
-        if value.get(field) not in (None, "", False)
-        for name in names
-    }
+    replaced: set[str] = set()
+    for field, names in _REPLACED_BY.items():
+        if value.get(field) not in (None, "", False):
+            replaced.update(names)
+    return replaced
 
 
 def _build_behavior_dependency(field: str, replaced: tuple[str, ...]) -> Dependency:
@@ -53,10 +51,8 @@ def _build_behavior_dependency(field: str, replaced: tuple[str, ...]) -> Depende
 
 
 def _keep_allowed_methods(distribution: Properties) -> list[str]:
-    cached, allowed = (
-        list_or_empty(get_path(distribution, _BEHAVIOR + name))
-        for name in ("CachedMethods", "AllowedMethods")
-    )
+    cached = get_list(distribution, _BEHAVIOR + "CachedMethods")
+    allowed = get_list(distribution, _BEHAVIOR + "AllowedMethods")
     return [method for method in cached if method in (allowed or ("GET", "HEAD"))]
 
 
@@ -64,6 +60,23 @@ _CERTIFICATE: Final = "DistributionConfig.ViewerCertificate."
 _DEFAULT: Final = _CERTIFICATE + "CloudFrontDefaultCertificate"
 _CUSTOM: Final = (_CERTIFICATE + "AcmCertificateArn", _CERTIFICATE + "IamCertificateId")
 _RESTRICTION: Final = "DistributionConfig.Restrictions.GeoRestriction."
+
+
+def _has_custom_certificate(distribution: Properties) -> bool:
+    return any(is_set(distribution, path) for path in _CUSTOM)
+
+
+def _build_default_certificate_dependency(*names: str, value: Any) -> Dependency:
+    """Declare certificate fields that get `value` when the custom certificate is removed."""
+    return Dependency(
+        tuple(_CERTIFICATE + name for name in names),
+        on=_CUSTOM,
+        when=lambda distribution: not _has_custom_certificate(distribution),
+        reason="the distribution gets the default certificate",
+        value=value,
+        evidence="ViewerCertificate reference",
+    )
+
 
 DISTRIBUTION_DEPENDENCIES: Final = (
     _build_behavior_dependency("CachePolicyId", _CACHE_SETTINGS),
@@ -89,25 +102,13 @@ DISTRIBUTION_DEPENDENCIES: Final = (
     Dependency(
         (_DEFAULT,),
         on=_CUSTOM,
-        when=lambda properties: any(is_set(properties, path) for path in _CUSTOM),
+        when=_has_custom_certificate,
         reason="the distribution gets its own certificate",
         value=False,
         evidence="ViewerCertificate reference",
     ),
-    *(
-        Dependency(
-            tuple(_CERTIFICATE + name for name in names),
-            on=_CUSTOM,
-            when=lambda properties: not any(is_set(properties, path) for path in _CUSTOM),
-            reason="the distribution gets the default certificate",
-            value=value,
-            evidence="ViewerCertificate reference",
-        )
-        for value, names in (
-            (True, ("CloudFrontDefaultCertificate",)),
-            (UNKNOWN, ("MinimumProtocolVersion", "SslSupportMethod")),
-        )
-    ),
+    _build_default_certificate_dependency("CloudFrontDefaultCertificate", value=True),
+    _build_default_certificate_dependency("MinimumProtocolVersion", "SslSupportMethod", value=UNKNOWN),
     follows(
         *_CUSTOM,
         paths=tuple(_CERTIFICATE + name for name in LEGACY_CERTIFICATE_FIELDS),

@@ -48,16 +48,24 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
     """
     response = update.call_read("GetDistributionConfig", {"Id": update.id})
     current = response["DistributionConfig"]
-    desired, live = (properties["DistributionConfig"] for properties in (update.desired, update.live))
-    config = {k: v for k, v in current.items() if not _is_extra_field(k, desired, live)}
+    desired = update.desired["DistributionConfig"]
+    live = update.live["DistributionConfig"]
+    config = {name: value for name, value in current.items() if not _is_extra_field(name, desired, live)}
     changed = {name: copy(value) for name, value in desired.items() if value != live.get(name, ABSENT)}
     _select_default_certificate(changed, live)
+
+    is_captured = update.record.observed is not None
     for field, value in to_request_value(CONFIG, changed).items():
-        observed = update.record.observed is not None
-        config[field] = value if observed else _fill_from_current(value, current.get(field))
+        if is_captured:
+            config[field] = value
+        else:
+            config[field] = _fill_from_current(value, current.get(field))
+
     if "ViewerCertificate" in changed:
         certificate = config["ViewerCertificate"].items()
-        config["ViewerCertificate"] = {k: v for k, v in certificate if k not in LEGACY_CERTIFICATE_FIELDS}
+        config["ViewerCertificate"] = {
+            name: value for name, value in certificate if name not in LEGACY_CERTIFICATE_FIELDS
+        }
     return {**request, "IfMatch": response["ETag"], "DistributionConfig": config}
 
 
@@ -69,9 +77,16 @@ def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, A
 def _fill_from_current(value: Any, current: Any) -> Any:
     """Fill fields that the template omits with current values, because the API requires all of them."""
     if isinstance(value, Mapping) and isinstance(current, Mapping):
-        replaced = {"Items"} if "Quantity" in value else list_replaced_fields(value)
-        preserved = {k: v for k, v in current.items() if k not in replaced}
-        return {**preserved, **{k: _fill_from_current(v, current.get(k)) for k, v in value.items()}}
+        if "Quantity" in value:
+            replaced = {"Items"}
+        else:
+            replaced = list_replaced_fields(value)
+
+        filled = {name: item for name, item in current.items() if name not in replaced}
+        for name, item in value.items():
+            filled[name] = _fill_from_current(item, current.get(name))
+        return filled
+
     if isinstance(value, list) and isinstance(current, list):
         known = {_get_item_key(item): item for item in current}
         return [_fill_from_current(item, known.get(_get_item_key(item))) for item in value]
@@ -79,13 +94,15 @@ def _fill_from_current(value: Any, current: Any) -> Any:
 
 
 def _get_item_key(item: Any) -> Any:
-    return (item.get("Id") or item.get("PathPattern")) if isinstance(item, Mapping) else ABSENT
+    if not isinstance(item, Mapping):
+        return ABSENT
+    return item.get("Id") or item.get("PathPattern")
 
 
 def _convert_tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Convert tags as cdkd captures them: in API order, without `aws:cdk:` keys."""
-    kept = [t for t in tags if t.get("Key") and not t["Key"].startswith("aws:cdk:")]
-    return [{"Key": t["Key"], "Value": t.get("Value", "")} for t in kept]
+    kept = [tag for tag in tags if tag.get("Key") and not tag["Key"].startswith("aws:cdk:")]
+    return [{"Key": tag["Key"], "Value": tag.get("Value", "")} for tag in kept]
 
 
 _DISTRIBUTION = Write(

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
@@ -19,7 +19,7 @@ _VERIFIED_BEFORE_UPDATE: Final = "UserAttributeUpdateSettings.AttributesRequireV
 
 
 def _keep_auto_verified(pool: Properties) -> list[str]:
-    names = list_or_empty(get_path(pool, _VERIFIED_BEFORE_UPDATE))
+    names = get_list(pool, _VERIFIED_BEFORE_UPDATE)
     return [name for name in names if name in list_or_empty(pool.get("AutoVerifiedAttributes"))]
 
 
@@ -68,23 +68,34 @@ POOL_DEPENDENCIES: Final = (
     ),
 )
 
+
+class _Validity(NamedTuple):
+    amount: int
+    unit: str
+
+
 _DEFAULT_VALIDITY: Final = {
-    "AccessToken": (1, "hours"),
-    "IdToken": (1, "hours"),
-    "RefreshToken": (30, "days"),
+    "AccessToken": _Validity(1, "hours"),
+    "IdToken": _Validity(1, "hours"),
+    "RefreshToken": _Validity(30, "days"),
 }
 
 
 def resolve_validity_units(value: ControlledValue) -> Any:
     """Expect the default unit for a validity that was deployed without one, so that both are reverted."""
-    implied = {
-        token: unit
-        for token, (_, unit) in _DEFAULT_VALIDITY.items()
-        if get_path(value.actual, token) not in (ABSENT, unit)
-        and is_set(value.record.baseline, f"{token}Validity")
-    }
-    expected = {} if value.expected is ABSENT else value.expected
-    return implied | expected if implied and isinstance(expected, dict) else value.expected
+    implied = {}
+    for token, default in _DEFAULT_VALIDITY.items():
+        has_other_unit = get_path(value.actual, token) not in (ABSENT, default.unit)
+        if has_other_unit and is_set(value.record.baseline, f"{token}Validity"):
+            implied[token] = default.unit
+
+    if not implied:
+        return value.expected
+    if value.expected is ABSENT:
+        return implied
+    if isinstance(value.expected, dict):
+        return implied | value.expected
+    return value.expected
 
 
 def _build_validity_dependency(token: str) -> Dependency:
@@ -94,7 +105,7 @@ def _build_validity_dependency(token: str) -> Dependency:
         on=(unit,),
         when=lambda client: not is_set(client, unit),
         reason="its unit is removed",
-        value=_DEFAULT_VALIDITY[token][0],
+        value=_DEFAULT_VALIDITY[token].amount,
         evidence="UpdateUserPoolClient reference",
     )
 

@@ -1,4 +1,4 @@
-"""Amazon Cognito."""
+"""Amazon Cognito user pools."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, refers_to
+from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, mapping_or_empty, refers_to
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
@@ -79,16 +79,17 @@ def _removes_only_factors(update: ResourceUpdate) -> bool:
 
 def _finalize_pool_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Add live fields that no property covers, because UpdateUserPool resets omitted fields."""
-    request |= {
-        name: update.get(f"main.{name}")
-        for name in (*_PRESERVED_FIELDS, *(_DEFAULTED_PROPERTIES - update.drifted))
-    }
+    for name in (*_PRESERVED_FIELDS, *(_DEFAULTED_PROPERTIES - update.drifted)):
+        request[name] = update.get(f"main.{name}")
+
     request["UserPoolTags"] = tag_map(update.get("main.UserPoolTags", {}))
     if _removes_only_factors(update):
         request["MfaConfiguration"] = update.desired.get("MfaConfiguration") or "OFF"
-    request |= {
-        name: value for name, value in _CLEARED.items() if update.live.get(name) and update.is_unset(name)
-    }
+
+    for name, value in _CLEARED.items():
+        if update.live.get(name) and update.is_unset(name):
+            request[name] = value
+
     _keep_sender_key(update, request)
     _sync_token_trigger(update, request)
     _sync_verification_messages(update, request)
@@ -98,7 +99,8 @@ def _finalize_pool_request(update: ResourceUpdate, request: dict[str, Any]) -> d
 
 def _keep_sender_key(update: ResourceUpdate, request: dict[str, Any]) -> None:
     """Keep the KMS key that custom senders need to decrypt codes."""
-    triggers, key = request.get("LambdaConfig"), update.get("main.LambdaConfig.KMSKeyID")
+    triggers = request.get("LambdaConfig")
+    key = update.get("main.LambdaConfig.KMSKeyID")
     if not isinstance(triggers, Mapping) or key is ABSENT or "KMSKeyID" in triggers:
         return
     if {"CustomSMSSender", "CustomEmailSender"} & triggers.keys():
@@ -109,7 +111,8 @@ def _sync_token_trigger(update: ResourceUpdate, request: dict[str, Any]) -> None
     """Set both copies of the trigger's ARN from the one that drifted (LambdaConfigType reference)."""
     paths = ("LambdaConfig.PreTokenGenerationConfig.LambdaArn", "LambdaConfig.PreTokenGeneration")
     arns = (update.get_desired(path) for path in paths if update.differs(path) and not update.is_unset(path))
-    if (arn := next(arns, None)) and not update.is_unset("LambdaConfig.PreTokenGenerationConfig"):
+    arn = next(arns, None)
+    if arn and not update.is_unset("LambdaConfig.PreTokenGenerationConfig"):
         triggers = request["LambdaConfig"]
         config = triggers["PreTokenGenerationConfig"] | {"LambdaArn": arn}
         request["LambdaConfig"] = triggers | {"PreTokenGeneration": arn, "PreTokenGenerationConfig": config}
@@ -117,13 +120,13 @@ def _sync_token_trigger(update: ResourceUpdate, request: dict[str, Any]) -> None
 
 def _sync_verification_messages(update: ResourceUpdate, request: dict[str, Any]) -> None:
     """Set both copies of each verification message from the one that drifted."""
-    template = request.get("VerificationMessageTemplate")
-    messages: dict[str, Any] = dict(template) if isinstance(template, Mapping) else {}
+    messages = dict(mapping_or_empty(request.get("VerificationMessageTemplate")))
     for legacy_field, template_field in _LEGACY_MESSAGE_FIELDS.items():
         if legacy_field in update.drifted and "VerificationMessageTemplate" not in update.drifted:
             messages[template_field] = request.get(legacy_field, ABSENT)
         elif legacy_field not in update.drifted and "VerificationMessageTemplate" in update.drifted:
             request[legacy_field] = messages.get(template_field, ABSENT)
+
     request["VerificationMessageTemplate"] = {
         name: value for name, value in messages.items() if value not in (ABSENT, "")
     }
@@ -131,11 +134,13 @@ def _sync_verification_messages(update: ResourceUpdate, request: dict[str, Any])
 
 def _deduplicate_validity_days(update: ResourceUpdate, request: dict[str, Any]) -> None:
     """Send the validity period only in the password policy. Cognito returns it twice but accepts it once."""
-    admin_config, policy = request.get("AdminCreateUserConfig"), get_path(request, "Policies.PasswordPolicy")
+    admin_config = request.get("AdminCreateUserConfig")
+    policy = get_path(request, "Policies.PasswordPolicy")
     if not isinstance(admin_config, Mapping) or not isinstance(policy, Mapping):
         return
     if "TemporaryPasswordValidityDays" not in policy or "UnusedAccountValidityDays" not in admin_config:
         return
+
     users = dict(admin_config)
     days = users.pop("UnusedAccountValidityDays")
     request["AdminCreateUserConfig"] = users
@@ -147,24 +152,26 @@ def _deduplicate_validity_days(update: ResourceUpdate, request: dict[str, Any]) 
 def _finalize_mfa_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the full MFA configuration, because SetUserPoolMfaConfig resets omitted fields."""
     mode = update.desired.get("MfaConfiguration") or "OFF"
+    request["MfaConfiguration"] = mode
+    request["WebAuthnConfiguration"] = _build_webauthn_config(update)
+
     # With MFA OFF, Cognito rejects even a disabled factor, and removes all of them (cdkd's provider).
-    factors = [] if mode == "OFF" else update.desired.get("EnabledMfas") or []
-    request |= {
-        "MfaConfiguration": mode,
-        "WebAuthnConfiguration": _build_webauthn_config(update),
-        "SmsMfaConfiguration": _build_sms_config(update) if "SMS_MFA" in factors else ABSENT,
-        "EmailMfaConfiguration": _build_email_config(update) if "EMAIL_OTP" in factors else ABSENT,
-    }
     if mode != "OFF":
+        factors = update.desired.get("EnabledMfas") or []
+        if "SMS_MFA" in factors:
+            request["SmsMfaConfiguration"] = _build_sms_config(update)
+        if "EMAIL_OTP" in factors:
+            request["EmailMfaConfiguration"] = _build_email_config(update)
         request["SoftwareTokenMfaConfiguration"] = {"Enabled": "SOFTWARE_TOKEN_MFA" in factors}
-    return {k: v for k, v in request.items() if v not in (ABSENT, {})}
+    return {name: value for name, value in request.items() if value not in (ABSENT, {})}
 
 
 def _build_sms_config(update: ResourceUpdate) -> dict[str, Any]:
-    texts = {"SmsAuthenticationMessage": update.desired.get("SmsAuthenticationMessage")}
-    sender = {"SmsConfiguration": update.desired.get("SmsConfiguration")}
-    configured = {name: value for name, value in {**texts, **sender}.items() if value}
-    return {**update.get("mfa.SmsMfaConfiguration", {}), **configured}
+    config = dict(update.get("mfa.SmsMfaConfiguration", {}))
+    for name in ("SmsAuthenticationMessage", "SmsConfiguration"):
+        if value := update.desired.get(name):
+            config[name] = value
+    return config
 
 
 def _build_email_config(update: ResourceUpdate) -> dict[str, Any]:
@@ -181,17 +188,21 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
     configured = {
         name: update.desired[source] for name, source in fields.items() if update.desired.get(source)
     }
-    kept = {k: v for k, v in update.get("mfa.WebAuthnConfiguration", {}).items() if k not in fields}
+    kept = {
+        name: value
+        for name, value in update.get("mfa.WebAuthnConfiguration", {}).items()
+        if name not in fields
+    }
     return {**kept, **configured}
 
 
-_POOL_ID: Final = {"UserPoolId": "{id}"}
+POOL_ID: Final = {"UserPoolId": "{id}"}
 _POOL = Write(
-    "UpdateUserPool", _POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
+    "UpdateUserPool", POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
 )
 _MFA = Write(
     "SetUserPoolMfaConfig",
-    _POOL_ID,
+    POOL_ID,
     style="bare",
     check=_check_factors,
     when=lambda update: not _removes_only_factors(update),
@@ -203,8 +214,8 @@ _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, 
 
 _POOL_ARNS = (build_arn_template("cognito-idp", "userpool/{id}"),)
 _TIMESTAMPS = ("CreationDate", "LastModifiedDate")
-_DESCRIBE_CLIENT = Call("DescribeUserPoolClient", _POOL_ID, result_path="UserPoolClient")
-_DESCRIBE_PROVIDER = Call("DescribeIdentityProvider", _POOL_ID, result_path="IdentityProvider")
+_DESCRIBE_CLIENT = Call("DescribeUserPoolClient", POOL_ID, result_path="UserPoolClient")
+_DESCRIBE_PROVIDER = Call("DescribeIdentityProvider", POOL_ID, result_path="IdentityProvider")
 
 
 def _is_provider_group(group: Child, read: ChildRead) -> bool:
@@ -212,11 +223,11 @@ def _is_provider_group(group: Child, read: ChildRead) -> bool:
     return group["GroupName"].startswith(f"{read.id}_") and not group.get("RoleArn")
 
 
-_USER_POOL_CHILDREN = (
+USER_POOL_CHILDREN = (
     ChildCollection(
         name="Clients",
         calls=(
-            list_call("ListUserPoolClients", {**_POOL_ID, "MaxResults": 60}, "UserPoolClients"),
+            list_call("ListUserPoolClients", {**POOL_ID, "MaxResults": 60}, "UserPoolClients"),
             _DESCRIBE_CLIENT,
         ),
         identity="ClientId",
@@ -238,14 +249,14 @@ _USER_POOL_CHILDREN = (
         created_by="CreateUserPoolClient",
         effect="An added app client can obtain tokens from the pool",
         removal=Removal(
-            Write("DeleteUserPoolClient", {**_POOL_ID, "ClientId": "{child.ClientId}"}),
+            Write("DeleteUserPoolClient", {**POOL_ID, "ClientId": "{child.ClientId}"}),
             _POOL_ARNS,
             "sign-in through the client fails, and its id cannot be restored",
         ),
     ),
     ChildCollection(
         name="IdentityProviders",
-        calls=(list_call("ListIdentityProviders", _POOL_ID, "Providers"), _DESCRIBE_PROVIDER),
+        calls=(list_call("ListIdentityProviders", POOL_ID, "Providers"), _DESCRIBE_PROVIDER),
         identity="ProviderName",
         describe=lambda provider, read: (
             read.fetch(_DESCRIBE_PROVIDER, ProviderName=provider["ProviderName"]) or {}
@@ -255,14 +266,14 @@ _USER_POOL_CHILDREN = (
         created_by="CreateIdentityProvider",
         effect="Users of an added identity provider can sign in",
         removal=Removal(
-            Write("DeleteIdentityProvider", {**_POOL_ID, "ProviderName": "{child.ProviderName}"}),
+            Write("DeleteIdentityProvider", {**POOL_ID, "ProviderName": "{child.ProviderName}"}),
             _POOL_ARNS,
             "the provider's users can no longer sign in",
         ),
     ),
     ChildCollection(
         name="Groups",
-        calls=(list_call("ListGroups", _POOL_ID, "Groups"),),
+        calls=(list_call("ListGroups", POOL_ID, "Groups"),),
         identity="GroupName",
         omit=_TIMESTAMPS,
         declared_by=(
@@ -303,7 +314,7 @@ USER_POOL = ParentType(
             not_configured_codes=("ResourceNotFoundException",),
         ),
     ),
-    children=_USER_POOL_CHILDREN,
+    children=USER_POOL_CHILDREN,
     derived_from={
         "EmailVerificationMessage": ("VerificationMessageTemplate",),
         "EmailVerificationSubject": ("VerificationMessageTemplate",),

@@ -40,9 +40,11 @@ def update_billing_mode(update: ResourceUpdate) -> None:
     if mode != _PROVISIONED:
         update_table(update, BillingMode=mode)
         return
+
     units = _get_capacity_units(update.desired)
     if not units:
         raise UpdateFailed("the expected values have no provisioned capacity for the table")
+
     recorded = _get_indexes_by_name(update.desired)
     extra = _list_extra_indexes(update)
     index_units = {
@@ -52,11 +54,15 @@ def update_billing_mode(update: ResourceUpdate) -> None:
     }
     if not all(index_units.values()):
         raise UpdateFailed("the expected values have no provisioned capacity for an index")
+
     # The switch needs capacity for every index, and the baseline has none for these.
     _delete_indexes(update, extra)
     indexes = [{"Update": {"IndexName": name, _UNITS: capacity}} for name, capacity in index_units.items()]
-    index_params = {"GlobalSecondaryIndexUpdates": indexes} if indexes else {}
-    update_table(update, BillingMode=mode, ProvisionedThroughput=units, **index_params)
+    fields: dict[str, Any] = {"BillingMode": mode, "ProvisionedThroughput": units}
+    if indexes:
+        fields["GlobalSecondaryIndexUpdates"] = indexes
+
+    update_table(update, **fields)
 
 
 def update_throughput(update: ResourceUpdate) -> None:
@@ -71,7 +77,8 @@ def update_throughput(update: ResourceUpdate) -> None:
 
 def update_indexes(update: ResourceUpdate) -> None:
     """Create, update and then delete global secondary indexes, one per UpdateTable call."""
-    desired, live = _get_indexes_by_name(update.desired), _get_indexes_by_name(update.live)
+    desired = _get_indexes_by_name(update.desired)
+    live = _get_indexes_by_name(update.live)
     missing = [name for name in desired if name not in live]
     extra = _list_extra_indexes(update)
     changed = [name for name in desired if name in live and desired[name] != live[name]]
@@ -79,14 +86,17 @@ def update_indexes(update: ResourceUpdate) -> None:
         raise UpdateNotSupported("attribute definitions can only change with the indexes that use them")
     if changes_index_keys(list(desired.values()), list(live.values())):
         raise UpdateNotSupported("the keys and projection of an index can only be set at creation")
-    if _get_desired_mode(update) == _PROVISIONED != _get_live_mode(update):
+    if _get_desired_mode(update) == _PROVISIONED and _get_live_mode(update) != _PROVISIONED:
         extra = []  # update_billing_mode deleted them.
+
     present = [index for name, index in live.items() if name in desired or name in extra]
     for name in missing:
         present.append(desired[name])
         _create_index(update, desired[name], present)
+
     for name in changed:
         _update_index(update, desired[name], live[name])
+
     _delete_indexes(update, extra)
 
 
@@ -102,7 +112,8 @@ def _delete_indexes(update: ResourceUpdate, names: list[str]) -> None:
 
 def changes_index_keys(desired: Any, live: Any) -> bool:
     """Return whether an index's keys or projection differ, which requires recreating it."""
-    old, new = index_by("IndexName", live), index_by("IndexName", desired)
+    old = index_by("IndexName", live)
+    new = index_by("IndexName", desired)
     return any(
         key_and_projection(old[name]) != key_and_projection(new[name]) for name in old.keys() & new.keys()
     )
@@ -112,14 +123,13 @@ def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) 
     """Create an index. DynamoDB requires definitions for exactly the attributes used as keys."""
     keyed = [update.live, *(update.live.get("LocalSecondaryIndexes") or ()), *present]
     used = {key["AttributeName"] for table_or_index in keyed for key in table_or_index.get("KeySchema", ())}
-    definitions = {
-        a["AttributeName"]: a
-        for properties in (update.live, update.desired)
-        for a in properties["AttributeDefinitions"]
-    }
+    attributes = (*update.live["AttributeDefinitions"], *update.desired["AttributeDefinitions"])
+    definitions = {attribute["AttributeName"]: attribute for attribute in attributes}
+
     created = {**key_and_projection(desired), **pick("OnDemandThroughput", "WarmThroughput")(desired)}
     if _get_desired_mode(update) == _PROVISIONED:
         created |= pick(_UNITS)(desired)
+
     update_table(
         update,
         AttributeDefinitions=[definitions[name] for name in sorted(used & definitions.keys())],
@@ -131,13 +141,16 @@ def _update_index(update: ResourceUpdate, desired: Index, live: Index) -> None:
     for name in _THROUGHPUTS:
         value = desired.get(name)
         if name == _LIMITS and value != live.get(name):
-            value = None if _get_desired_mode(update) == _PROVISIONED else serialize_limits(value or {})
+            if _get_desired_mode(update) == _PROVISIONED:
+                continue
+            value = serialize_limits(value or {})
         if not value or value == live.get(name):
             continue
         if name == _UNITS and not _stays_provisioned(update):
             continue
         index_update = {"IndexName": desired["IndexName"], name: value}
         update_table(update, GlobalSecondaryIndexUpdates=[{"Update": index_update}])
+
     insights = desired.get("ContributorInsightsSpecification")
     if insights and insights != live.get("ContributorInsightsSpecification"):
         update_contributor_insights(update, insights, index=desired["IndexName"])
@@ -151,7 +164,8 @@ def check_table_not_scaled(update: ResourceUpdate) -> None:
 
 def check_indexes_not_scaled(update: ResourceUpdate) -> None:
     """Fail if the revert changes index capacity that Application Auto Scaling manages."""
-    desired, live = _get_indexes_by_name(update.desired), _get_indexes_by_name(update.live)
+    desired = _get_indexes_by_name(update.desired)
+    live = _get_indexes_by_name(update.live)
     for name in sorted(desired.keys() & live.keys()):
         units = desired[name].get(_UNITS)
         if units and units != live[name].get(_UNITS) and _stays_provisioned(update):
@@ -176,11 +190,9 @@ def _refuse_scaled(update: ResourceUpdate, index: str = "") -> None:
 def _get_desired_mode(update: ResourceUpdate) -> str:
     if "BillingMode" in update.drifted:
         return str(update.desired.get("BillingMode", _PROVISIONED))
-    return (
-        _PROVISIONED
-        if _UNITS in update.drifted and _get_capacity_units(update.desired)
-        else _get_live_mode(update)
-    )
+    if _UNITS in update.drifted and _get_capacity_units(update.desired):
+        return _PROVISIONED
+    return _get_live_mode(update)
 
 
 def _get_live_mode(update: ResourceUpdate) -> str:
@@ -191,12 +203,16 @@ def _get_live_mode(update: ResourceUpdate) -> str:
 def _get_capacity_units(table_or_index: Mapping[str, Any]) -> dict[str, Any]:
     """Return read and write units, or {} if they are zero, as for on-demand tables."""
     units: dict[str, Any] = pick("ReadCapacityUnits", "WriteCapacityUnits")(table_or_index.get(_UNITS) or {})
-    return units if all(units.get(unit) for unit in ("ReadCapacityUnits", "WriteCapacityUnits")) else {}
+    if all(units.get(unit) for unit in ("ReadCapacityUnits", "WriteCapacityUnits")):
+        return units
+    return {}
 
 
 def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
     indexes = properties.get("GlobalSecondaryIndexes", ABSENT)
-    return {item["IndexName"]: item for item in indexes} if isinstance(indexes, list) else {}
+    if not isinstance(indexes, list):
+        return {}
+    return {item["IndexName"]: item for item in indexes}
 
 
 TABLE_DEPENDENCIES: Final = (
@@ -229,17 +245,20 @@ def resolve_index_warm_throughput(value: ControlledValue) -> Any:
     """Apply `resolve_warm_throughput` to each index in a list."""
     if not isinstance(value.expected, list):
         return value.expected
-    name = "WarmThroughput"
+
     live = {str(get_path(index, "IndexName")): index for index in list_or_empty(value.actual)}
 
     def resolve(index: Any) -> Any:
-        actual = live.get(str(index.get("IndexName")))
-        return {
-            **index,
-            name: _raise_units(index[name], get_path(actual, name), _get_fixed_capacity(value, actual)),
-        }
+        expected = get_path(index, "WarmThroughput")
+        if expected is ABSENT:
+            return index
 
-    return [index if get_path(index, name) is ABSENT else resolve(index) for index in value.expected]
+        live_index = live.get(str(index.get("IndexName")))
+        actual = get_path(live_index, "WarmThroughput")
+        capacity = _get_fixed_capacity(value, live_index)
+        return {**index, "WarmThroughput": _raise_units(expected, actual, capacity)}
+
+    return [resolve(index) for index in value.expected]
 
 
 def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
@@ -248,16 +267,24 @@ def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
     is_scaled = any(
         value.record.physical_id in str(target.properties.get("ResourceId")).split("/") for target in targets
     )
-    return ABSENT if is_scaled or _UNITS not in value.record.properties else get_path(live, _UNITS)
+    if is_scaled or _UNITS not in value.record.properties:
+        return ABSENT
+    return get_path(live, _UNITS)
 
 
 def _raise_units(expected: Any, actual: Any, capacity: Any) -> Any:
+    """Raise each expected number of units to the live one, unless that exceeds the fixed `capacity`."""
     if not (isinstance(expected, Mapping) and isinstance(actual, Mapping)):
         return expected
+
     raised = {**actual, **expected}  # cdkd captures only the units that the template declares.
     for name, declared in expected.items():
         units = number(declared)  # A template parameter of type Number is text.
-        live, limit = actual.get(name), get_path(capacity, name.replace("UnitsPerSecond", "CapacityUnits"))
-        if isinstance(units, int) and isinstance(live, int) and not (isinstance(limit, int) and live > limit):
-            raised[name] = max(units, live)
+        live = actual.get(name)
+        limit = get_path(capacity, name.replace("UnitsPerSecond", "CapacityUnits"))
+        if not (isinstance(units, int) and isinstance(live, int)):
+            continue
+        if isinstance(limit, int) and live > limit:
+            continue
+        raised[name] = max(units, live)
     return raised

@@ -61,9 +61,12 @@ def serialize_encryption(desired: Mapping[str, Any]) -> dict[str, Any]:
     """Convert SSESpecification to its request format. `Enabled: False` selects the AWS owned key."""
     if not desired.get("SSEEnabled"):
         return {"Enabled": False}
+
+    request: dict[str, Any] = {"Enabled": True}
     # A key is accepted only with the type (the API notes of the ACK DynamoDB controller).
-    kind = {"SSEType": "KMS"} if desired.get("KMSMasterKeyId") else {}
-    return {"Enabled": True, **kind, **pick("SSEType", "KMSMasterKeyId")(desired)}
+    if desired.get("KMSMasterKeyId"):
+        request["SSEType"] = "KMS"
+    return {**request, **pick("SSEType", "KMSMasterKeyId")(desired)}
 
 
 def serialize_recovery(desired: Mapping[str, Any]) -> dict[str, Any]:
@@ -131,7 +134,8 @@ def update_kinesis_destination(
             response = update.read_context.call("DescribeKinesisStreamingDestination", table, region=region)
             destinations = response.get("KinesisDataStreamDestinations", ())
             return not any(
-                d.get("StreamArn") == arn and d.get("DestinationStatus") in pending for d in destinations
+                destination.get("StreamArn") == arn and destination.get("DestinationStatus") in pending
+                for destination in destinations
             )
 
         update.call(
@@ -140,32 +144,37 @@ def update_kinesis_destination(
         update.poll(has_finished)
 
     precision = pick(_PRECISION)(desired)
-    target, current = desired.get("StreamArn"), live.get("StreamArn")
+    target = desired.get("StreamArn")
+    current = live.get("StreamArn")
     if target and target == current:
         settings = precision or {_PRECISION: "MILLISECOND"}
         send("Update", target, ("UPDATING",), UpdateKinesisStreamingConfiguration=settings)
         return
     if current:
         send("Disable", current, ("ACTIVE", "DISABLING"))
+
     if target:
-        send(
-            "Enable",
-            target,
-            ("ENABLING",),
-            **({"EnableKinesisStreamingConfiguration": precision} if precision else {}),
-        )
+        options = {}
+        if precision:
+            options["EnableKinesisStreamingConfiguration"] = precision
+        send("Enable", target, ("ENABLING",), **options)
 
 
 def update_contributor_insights(
     update: ResourceUpdate, desired: Mapping[str, Any], region: str = "", index: str = ""
 ) -> None:
     """Enable or disable Contributor Insights for a table or index and wait for completion."""
-    table = {"TableName": update.id} | ({"IndexName": index} if index else {})
-    action = "ENABLE" if desired.get("Enabled") else "DISABLE"
-    mode = pick(ContributorInsightsMode="Mode")(desired) if action == "ENABLE" else {}
-    update.call(
-        "UpdateContributorInsights", {**table, "ContributorInsightsAction": action, **mode}, region=region
-    )
+    table = {"TableName": update.id}
+    if index:
+        table["IndexName"] = index
+
+    if desired.get("Enabled"):
+        mode = pick(ContributorInsightsMode="Mode")(desired)
+        request = {**table, "ContributorInsightsAction": "ENABLE", **mode}
+    else:
+        request = {**table, "ContributorInsightsAction": "DISABLE"}
+
+    update.call("UpdateContributorInsights", request, region=region)
 
     def has_finished() -> bool:
         response = update.read_context.call("DescribeContributorInsights", table, region=region)

@@ -34,14 +34,17 @@ def _get_local_replica(read: ResourceRead) -> Child:
 
 def _list_stream_policy(read: ChildRead) -> list[Child]:
     stream = read.properties.get("StreamSpecification")
-    if not stream or "ResourcePolicy" in {
-        **stream,
-        **_get_local_replica(read).get("ReplicaStreamSpecification", {}),
-    }:
+    if not stream:
         return []
+
+    replica_stream = _get_local_replica(read).get("ReplicaStreamSpecification", {})
+    if "ResourcePolicy" in {**stream, **replica_stream}:
+        return []  # A declared policy is compared as a property.
+
     arn = get_path(read.fetch(_DESCRIBE_TABLE), "LatestStreamArn")
     if arn is ABSENT:
         return []
+
     text = get_path(read.fetch(_GET_POLICY, ResourceArn=arn), "Policy")
     return [{**policy, "StreamArn": arn} for policy in parse_policy(text)]
 

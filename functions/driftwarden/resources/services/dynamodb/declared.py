@@ -29,7 +29,9 @@ def _build_path_reader(
 
     def read(table: Table) -> Any:
         result = get_path(table, path)
-        return None if result is ABSENT else convert(result)
+        if result is ABSENT:
+            return None
+        return convert(result)
 
     return read
 
@@ -67,8 +69,9 @@ def convert_insights(response: Mapping[str, Any]) -> Any:
     """Convert a DescribeContributorInsights response for a replica or index."""
     if "ContributorInsightsStatus" not in response:
         return ABSENT
-    enabled = response["ContributorInsightsStatus"] == "ENABLED"
-    return {"Enabled": enabled, **(pick(Mode="ContributorInsightsMode")(response) if enabled else {})}
+    if response["ContributorInsightsStatus"] != "ENABLED":
+        return {"Enabled": False}
+    return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(response)}
 
 
 def extract_table_settings(table: Table, declared: Collection[str]) -> dict[str, Any]:
@@ -96,13 +99,14 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
     replica = _drop_undeclared_fields(replica, declared)
     missing = declared.keys() - replica.keys()
     indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
-    if not (
-        indexes
-        or missing
-        & {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
-    ):
+    readable = {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
+    if not indexes and missing.isdisjoint(readable):
         return dict(replica)
-    regional_table = table if region == context.region else _describe_table(context, region)
+
+    regional_table = table
+    if region != context.region:
+        regional_table = _describe_table(context, region)
+
     result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in missing}
     result |= extract_read_capacity(regional_table, regional_table, missing)
     if "ResourcePolicy" in missing:
@@ -110,6 +114,7 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
     if "ReplicaStreamSpecification" in missing:
         stream = declared["ReplicaStreamSpecification"]
         result["ReplicaStreamSpecification"] = read_stream_settings(context, regional_table, stream, region)
+
     if indexes:
         already_read = index_by("IndexName", replica.get("GlobalSecondaryIndexes"))
         result["GlobalSecondaryIndexes"] = (
@@ -119,12 +124,11 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
 
 
 def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
-    settings = {
-        name: {key: value for key, value in replica[name].items() if key != inner}
-        for name, inner in _UNCAPTURED_FIELDS.items()
-        if name in replica and inner not in declared.get(name, {})
-    }
-    return {**replica, **settings}
+    result = dict(replica)
+    for name, field in _UNCAPTURED_FIELDS.items():
+        if name in replica and field not in declared.get(name, {}):
+            result[name] = {key: value for key, value in replica[name].items() if key != field}
+    return result
 
 
 def _describe_table(context: ResourceRead, region: str) -> Table:
@@ -149,17 +153,21 @@ def read_resource_policy(context: ResourceRead, arn: str, region: str) -> Any:
     """Read a table's or stream's policy with GetResourcePolicy. Return None if it has none."""
     if not arn:
         return None
+
     absent = (*NOT_FOUND_CODES, "PolicyNotFoundException")
     response = context.call(
         "GetResourcePolicy", {"ResourceArn": arn}, not_configured_codes=absent, region=region
     )
     text = get_path(response, "Policy")
-    return None if text is ABSENT else convert_resource_policy(text)
+    if text is ABSENT:
+        return None
+    return convert_resource_policy(text)
 
 
 def _read_stream_tags(context: ResourceRead, arn: str, region: str) -> Any:
     if not arn:
         return None
+
     request = {"ResourceArn": arn}
     tags = context.call(
         "ListTagsOfResource",
@@ -168,7 +176,9 @@ def _read_stream_tags(context: ResourceRead, arn: str, region: str) -> Any:
         paginate_path="Tags",
         region=region,
     )
-    return None if tags is ABSENT else tag_list(tags)
+    if tags is ABSENT:
+        return None
+    return tag_list(tags)
 
 
 _STREAM_READERS: Final = {"ResourcePolicy": read_resource_policy, "Tags": _read_stream_tags}
@@ -180,8 +190,13 @@ def read_index_insights(context: ResourceRead, index: str, region: str) -> dict[
     response = context.call(
         "DescribeContributorInsights", request, not_configured_codes=NOT_FOUND_CODES, region=region
     )
-    result = ABSENT if response is ABSENT else convert_insights(response)
-    return {INSIGHTS: None if result is ABSENT else result}
+    if response is ABSENT:
+        return {INSIGHTS: None}
+
+    insights = convert_insights(response)
+    if insights is ABSENT:
+        return {INSIGHTS: None}
+    return {INSIGHTS: insights}
 
 
 def _read_replica_indexes(
@@ -194,17 +209,18 @@ def _read_replica_indexes(
     """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
     captured = context.record.observed is not None
     live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
+    if captured and already_read:
+        names = list(already_read)
+    else:
+        names = [name for name in declared if name in live_indexes]
+
     completed = []
-    for name in (
-        already_read if captured and already_read else [name for name in declared if name in live_indexes]
-    ):
+    for name in names:
         missing = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
+        extra = {}
         # Read capacity in the stack's region has already been read.
-        extra = (
-            extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
-            if region != context.region
-            else {}
-        )
+        if region != context.region:
+            extra = extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
         if INSIGHTS in missing:
             extra |= read_index_insights(context, name, region)
         if extra or name in already_read or not captured:

@@ -48,12 +48,16 @@ def _read(context: ResourceRead) -> Mapping[str, Any]:
         raise EmptyResponseError("dynamodb:DescribeTable", "Table")
     if is_deleted_status(table.get("TableStatus")):
         raise ResourceDeletedError
+
     provisioned = get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED"
     replicas = _read_replicas(context, table, provisioned)
-    properties = {
-        **pick("TableName", "KeySchema", "AttributeDefinitions")(table),
-        # Templates declare it per replica.
-        **(pick("DeletionProtectionEnabled")(table) if context.record.observed is not None else {}),
+
+    properties = pick("TableName", "KeySchema", "AttributeDefinitions")(table)
+    # Only a capture has it here. Templates declare it per replica.
+    if context.record.observed is not None:
+        properties |= pick("DeletionProtectionEnabled")(table)
+
+    properties |= {
         "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
         "BillingMode": get_path(table, "BillingModeSummary.BillingMode"),
         "TableClass": get_path(table, "TableClassSummary.TableClass"),
@@ -63,14 +67,17 @@ def _read(context: ResourceRead) -> Mapping[str, Any]:
             context, "DescribeTimeToLive", "TimeToLiveDescription", settings.convert_ttl, context.region
         ),
         "WriteOnDemandThroughputSettings": pick("MaxWriteRequestUnits")(table.get("OnDemandThroughput", {})),
-        "WriteProvisionedThroughputSettings": _read_capacity(context, table, "Write") if provisioned else {},
-        "GlobalSecondaryIndexes": [
-            _read_index(context, table, index, provisioned)
-            for index in table.get("GlobalSecondaryIndexes", ())
-        ]
-        or ABSENT,
-        "Replicas": replicas,
+        "WriteProvisionedThroughputSettings": {},
     }
+    if provisioned:
+        properties["WriteProvisionedThroughputSettings"] = _read_capacity(context, table, "Write")
+
+    if indexes := table.get("GlobalSecondaryIndexes"):
+        properties["GlobalSecondaryIndexes"] = [
+            _read_index(context, table, index, provisioned) for index in indexes
+        ]
+
+    properties["Replicas"] = replicas
     return _drop_absent(properties) | extract_table_settings(table, context.properties)
 
 
@@ -81,7 +88,9 @@ def _drop_absent(fields: Mapping[str, Any]) -> dict[str, Any]:
 def _convert_encryption(table: Mapping[str, Any]) -> Any:
     """Convert table-level encryption. The KMS key is a replica property."""
     result = settings.convert_encryption(table.get("SSEDescription", {}))
-    return result if result is ABSENT else pick("SSEEnabled", "SSEType")(result)
+    if result is ABSENT:
+        return result
+    return pick("SSEEnabled", "SSEType")(result)
 
 
 def _read_index(
@@ -108,7 +117,9 @@ def _read_throughput(
 
 
 def _wrap_non_empty(name: str, value: Any) -> dict[str, Any]:
-    return {name: value} if value else {}
+    if not value:
+        return {}
+    return {name: value}
 
 
 def _read_capacity(
@@ -122,11 +133,14 @@ def _read_capacity(
 
 
 def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
-    resource = f"table/{context.id}/index/{index}" if index else f"table/{context.id}"
-    dimension = {
-        "ServiceNamespace": "dynamodb",
-        "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{direction}CapacityUnits",
-    }
+    if index:
+        resource = f"table/{context.id}/index/{index}"
+        scalable_dimension = f"dynamodb:index:{direction}CapacityUnits"
+    else:
+        resource = f"table/{context.id}"
+        scalable_dimension = f"dynamodb:table:{direction}CapacityUnits"
+
+    dimension = {"ServiceNamespace": "dynamodb", "ScalableDimension": scalable_dimension}
     targets = context.call(
         "DescribeScalableTargets",
         {**dimension, "ResourceIds": [resource]},
@@ -136,6 +150,7 @@ def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region
     limits = pick("MinCapacity", "MaxCapacity")(_get_or_empty(targets, "ScalableTargets.0"))
     if "MinCapacity" not in limits or "MaxCapacity" not in limits:
         return {}
+
     policies = context.call(
         "DescribeScalingPolicies",
         {**dimension, "ResourceId": resource},
@@ -145,20 +160,23 @@ def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region
     tracking = _pick_target_tracking(_find_target_tracking(_get_or_empty(policies, "ScalingPolicies")))
     if "TargetValue" not in tracking:
         return {}
+
     scaling = {**limits, "TargetTrackingScalingPolicyConfiguration": tracking}
     return {f"{direction}CapacityAutoScalingSettings": scaling}
 
 
 def _get_or_empty(response: Any, path: str) -> Any:
     result = get_path(response, path)
-    return {} if result is ABSENT else result
+    if result is ABSENT:
+        return {}
+    return result
 
 
 def _find_target_tracking(policies: Any) -> Mapping[str, Any]:
-    tracking = (p for p in policies if p.get("PolicyType") == "TargetTrackingScaling")
-    first: Mapping[str, Any] = next(tracking, {})
-    result: Mapping[str, Any] = first.get("TargetTrackingScalingPolicyConfiguration", {})
-    return result
+    for policy in policies:
+        if policy.get("PolicyType") == "TargetTrackingScaling":
+            return dict(policy.get("TargetTrackingScalingPolicyConfiguration", {}))
+    return {}
 
 
 def _read_replicas(
@@ -169,8 +187,10 @@ def _read_replicas(
     include_local = not responses or context.record.observed is None
     if include_local and all(response.get("RegionName") != context.region for response in responses):
         responses.append({"RegionName": context.region})
-    replicas = [_read_replica(context, table, r, provisioned) for r in responses if r.get("RegionName")]
-    local = next((r for r in replicas if r["Region"] == context.region), {})
+    replicas = [
+        _read_replica(context, table, item, provisioned) for item in responses if item.get("RegionName")
+    ]
+    local = next((item for item in replicas if item["Region"] == context.region), {})
     local.update(_read_local_capacity(context, table, provisioned))
     return [complete_replica(context, table, replica) for replica in replicas]
 
@@ -184,7 +204,9 @@ def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[st
         names = {index.get("IndexName") for index in by_region[replica["Region"]].get(key, ())}
         if names and key in replica:
             replica[key] = [index for index in replica[key] if index.get("IndexName") in names]
-    return kept if len(declared) - len(kept) <= 1 else declared
+    if len(declared) - len(kept) <= 1:
+        return kept
+    return declared
 
 
 def _read_local_capacity(
@@ -195,6 +217,7 @@ def _read_local_capacity(
     for index in table.get("GlobalSecondaryIndexes", ()):
         if result := _read_throughput(context, index, "Read", provisioned):
             indexes.append({**pick("IndexName")(index), **result})
+
     units = pick("MaxReadRequestUnits")(table.get("OnDemandThroughput", {}))
     return {
         **_wrap_non_empty("ReadOnDemandThroughputSettings", units),
@@ -225,8 +248,10 @@ def _read_replica(
         ),
         "Tags": _read_tags(context, table, region),
     }
-    scaling = _read_auto_scaling(context, "Read", "", region) if provisioned else {}
-    return {**_drop_absent(replica), **_wrap_non_empty("ReadProvisionedThroughputSettings", scaling)}
+    if provisioned:
+        scaling = _read_auto_scaling(context, "Read", index="", region=region)
+        replica["ReadProvisionedThroughputSettings"] = scaling or ABSENT
+    return _drop_absent(replica)
 
 
 def _read_setting(
@@ -236,7 +261,9 @@ def _read_setting(
         operation, {"TableName": context.id}, not_configured_codes=settings.NOT_CONFIGURED, region=region
     )
     result = get_path(response, path)
-    return ABSENT if result is ABSENT else convert(result)
+    if result is ABSENT:
+        return ABSENT
+    return convert(result)
 
 
 def _read_tags(context: ResourceRead, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
@@ -244,15 +271,21 @@ def _read_tags(context: ResourceRead, table: Mapping[str, Any], region: str) -> 
     arn = build_replica_arn(table, region)
     if not arn:
         return []
+
+    tolerated_codes: tuple[str, ...] = ()
+    if region != context.region:
+        tolerated_codes = settings.NOT_CONFIGURED
+
     tags = context.call(
         "ListTagsOfResource",
         {"ResourceArn": arn},
-        not_configured_codes=() if region == context.region else settings.NOT_CONFIGURED,
+        not_configured_codes=tolerated_codes,
         paginate_path="Tags",
         region=region,
     )
-    result: list[dict[str, str]] = [] if tags is ABSENT else tag_list(tags)
-    return result
+    if tags is ABSENT:
+        return []
+    return list(tag_list(tags))
 
 
 _REPLICAS = CustomWrite(

@@ -38,10 +38,12 @@ def update_replicas(update: ResourceUpdate) -> None:
     desired, live = (index_by("Region", side) for side in update.get_values("Replicas"))
     if desired.keys() != live.keys():
         raise UpdateNotSupported("replicas must be created or deleted by hand")
+
     differing = {region: _find_changed_keys(desired[region], live[region]) for region in desired}
     immutable = sorted(set().union(*differing.values()) - _REPLICA_SETTINGS)
     if immutable:
         raise UpdateNotSupported(f"{', '.join(immutable)} of a replica cannot be updated in place")
+
     for region, names in differing.items():
         _update_replica(update, region, names, desired[region], live[region])
 
@@ -59,8 +61,10 @@ def _update_replica(
         specification = changes.serialize_recovery(desired.get("PointInTimeRecoverySpecification", {}))
         request = {"TableName": update.id, "PointInTimeRecoverySpecification": specification}
         update.call("UpdateContinuousBackups", request, region=region)
+
     if "KinesisStreamSpecification" in names:
-        target, current = (side.get("KinesisStreamSpecification", {}) for side in (desired, live))
+        target = desired.get("KinesisStreamSpecification", {})
+        current = live.get("KinesisStreamSpecification", {})
         changes.update_kinesis_destination(update, target, current, region)
     if "ContributorInsightsSpecification" in names:
         changes.update_contributor_insights(

@@ -28,7 +28,9 @@ def convert_contributor_insights(response: Mapping[str, Any]) -> Any:
     status = response.get("ContributorInsightsStatus")
     if status == "ENABLED":
         return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(response)}
-    return {"Enabled": False} if status == "DISABLED" else ABSENT
+    if status != "DISABLED":
+        return ABSENT
+    return {"Enabled": False}
 
 
 def convert_stream(response: Mapping[str, Any]) -> Any:
@@ -64,8 +66,12 @@ def convert_ttl(response: Mapping[str, Any]) -> Any:
 
 def convert_kinesis_destinations(destinations: list[Mapping[str, Any]]) -> Any:
     """Convert the first active or enabling Kinesis streaming destination; ABSENT if there is none."""
-    active = (d for d in destinations if d.get("DestinationStatus") in {"ACTIVE", "ENABLING"})
-    first = next(active, {})
-    return (
-        pick("StreamArn", "ApproximateCreationDateTimePrecision")(first) if "StreamArn" in first else ABSENT
+    active = (
+        destination
+        for destination in destinations
+        if destination.get("DestinationStatus") in {"ACTIVE", "ENABLING"}
     )
+    first = next(active, {})
+    if "StreamArn" not in first:
+        return ABSENT
+    return pick("StreamArn", "ApproximateCreationDateTimePrecision")(first)

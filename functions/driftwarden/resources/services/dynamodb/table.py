@@ -23,7 +23,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.siblings import collect_identifiers
+from driftwarden.resources.spec.siblings import collect_identifiers, mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, TagWrite, Write, as_is
@@ -43,7 +43,7 @@ def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
     """Return whether a throughput is declared. AWS sets undeclared ones itself, so they are not read."""
     value = declared.get(throughput)
     if throughput == "WarmThroughput":
-        units = value.values() if isinstance(value, Mapping) else ()
+        units = mapping_or_empty(value).values()
         return any(isinstance(number(unit), int | float) and not isinstance(unit, bool) for unit in units)
     return value is not None
 
@@ -66,8 +66,9 @@ def _read_global_index(
     for name, units in _THROUGHPUTS.items():
         if response.get(name) and (not context.properties or _declares_throughput(declared, name)):
             index[name] = units(response[name])
-    requested = INSIGHTS in declared
-    return index | (read_index_insights(context, response["IndexName"], context.region) if requested else {})
+    if INSIGHTS in declared:
+        index |= read_index_insights(context, response["IndexName"], context.region)
+    return index
 
 
 def _read_stream(context: ResourceRead) -> Any:
@@ -83,7 +84,9 @@ def _read_warm_throughput(context: ResourceRead) -> Any:
     if context.properties and not _declares_throughput(context.properties, "WarmThroughput"):
         return ABSENT
     response = context.get("main.WarmThroughput")
-    return ABSENT if response is ABSENT else settings.warm_throughput(response)
+    if response is ABSENT:
+        return ABSENT
+    return settings.warm_throughput(response)
 
 
 def _update_kinesis_destination(update: ResourceUpdate) -> None:

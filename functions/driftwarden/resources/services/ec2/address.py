@@ -18,7 +18,8 @@ def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> I
     """Yield the instances that the stack's EIPAssociations attach the address to."""
     names = {record.physical_id, *record.physical_id.split("|"), record.attributes.get("AllocationId")}
     for other in stack.find_by_type("AWS::EC2::EIPAssociation"):
-        if names & {other.properties.get("EIP"), other.properties.get("AllocationId")} - {None}:
+        references = {other.properties.get("EIP"), other.properties.get("AllocationId")} - {None}
+        if names & references:
             yield other.properties.get("InstanceId")
 
 

@@ -42,6 +42,7 @@ def _describe(kind: str, filter_name: str, parameter: str = "Filters") -> Call:
 def _links_to_vpc(item: Child, vpc_id: str) -> bool:
     if str(item.get("State") or get_path(item, "Status.Code")).lower() in _ENDED_STATES:
         return False
+
     links = (
         item,
         {"VpcId": item.get("ResourceId")},
@@ -68,11 +69,10 @@ def _build_vpc_collection(name: str, *calls: Call, identity: str, **settings: An
 
 def _is_service_endpoint(endpoint: Child, read: ChildRead) -> bool:
     """Recognize endpoints that a service manages, including the one for GuardDuty Runtime Monitoring."""
+    if endpoint.get("RequesterManaged"):
+        return True
     guardduty = f"com.amazonaws.{read.region}.guardduty-data"
-    return bool(endpoint.get("RequesterManaged")) or endpoint.get("ServiceName") in (
-        guardduty,
-        f"{guardduty}-fips",
-    )
+    return endpoint.get("ServiceName") in (guardduty, f"{guardduty}-fips")
 
 
 VPC_CHILDREN = (
@@ -196,17 +196,20 @@ VPC_CHILDREN = (
 
 
 def _get_destination(route: Child) -> str:
-    return normalize_cidr(next((str(route[name]) for name in DESTINATIONS if route.get(name)), ""))
+    for name in DESTINATIONS:
+        if route.get(name):
+            return normalize_cidr(str(route[name]))
+    return ""
 
 
 def _is_implicit_route(route: Child, _: ChildRead) -> bool:
     """Recognize local and propagated routes, and those of gateway endpoints and VPC Lattice."""
-    gateway = route.get("GatewayId", "")
-    return (
-        route.get("Origin") in ("CreateRouteTable", "EnableVgwRoutePropagation", "Advertisement")
-        or gateway in ("local", "VpcLattice")
-        or (gateway.startswith("vpce-") and "DestinationPrefixListId" in route)
-    )
+    if route.get("Origin") in ("CreateRouteTable", "EnableVgwRoutePropagation", "Advertisement"):
+        return True
+    gateway: str = route.get("GatewayId", "")
+    if gateway in ("local", "VpcLattice"):
+        return True
+    return gateway.startswith("vpce-") and "DestinationPrefixListId" in route
 
 
 def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> bool:
@@ -214,14 +217,14 @@ def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> 
     declared = get_path(file_system.properties, f"{block}.EndpointIpAddressRange")
     try:
         destination = IPv4Network(route.get("DestinationCidrBlock"))
-        # Without a declared range, FSx chooses a private one.
-        is_endpoint = (
-            destination.subnet_of(IPv4Network(declared))
-            if isinstance(declared, str)
-            else destination.is_private
-        )
+        if isinstance(declared, str):
+            is_endpoint = destination.subnet_of(IPv4Network(declared))
+        else:
+            # Without a declared range, FSx chooses a private one.
+            is_endpoint = destination.is_private
     except ValueError:
         return False
+
     is_service_interface = "NetworkInterfaceId" in route and "InstanceId" not in route
     return is_endpoint and destination.num_addresses == 1 and is_service_interface
 
@@ -229,6 +232,10 @@ def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> 
 def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
     route = read.get("child")
     return {"RouteTableId": read.id} | {name: route[name] for name in DESTINATIONS if route.get(name)}
+
+
+def _is_internet_route(route: Child) -> bool:
+    return _get_destination(route) in _ANYWHERE and route.get("GatewayId", "").startswith("igw-")
 
 
 ROUTE_TABLE_CHILDREN = (
@@ -273,9 +280,7 @@ ROUTE_TABLE_CHILDREN = (
         is_implicit=_is_implicit_route,
         created_by="CreateRoute",
         effect="An added route redirects traffic",
-        is_public=lambda route: (
-            _get_destination(route) in _ANYWHERE and route.get("GatewayId", "").startswith("igw-")
-        ),
+        is_public=_is_internet_route,
         removal=Removal(
             Write("DeleteRoute", _build_delete_route_request),
             (build_arn_template("ec2", "route-table/{id}"),),
@@ -286,15 +291,18 @@ ROUTE_TABLE_CHILDREN = (
 
 
 def _pair_entry_values(properties: Properties, entry: Child) -> Iterator[tuple[Any, Any]]:
-    ports = ("PortRange.From", "PortRange.To") if "PortRange" in entry else ()
-    yield from pair_fields("Protocol", "RuleAction", *ports)(properties, entry)
+    fields = ["Protocol", "RuleAction"]
+    if "PortRange" in entry:
+        fields += ["PortRange.From", "PortRange.To"]
+    yield from pair_fields(*fields)(properties, entry)
     for name in properties.keys() & {"CidrBlock", "Ipv6CidrBlock"}:
         yield normalize_cidr(str(properties[name])), entry.get(name)
 
 
 def _identify_entry(entry: Child) -> str:
-    direction = "egress" if str(entry.get("Egress")).lower() == "true" else "ingress"
-    return f"{direction}:{entry.get('RuleNumber')}"
+    if str(entry.get("Egress")).lower() == "true":
+        return f"egress:{entry.get('RuleNumber')}"
+    return f"ingress:{entry.get('RuleNumber')}"
 
 
 def _allows_public_ingress(entry: Child) -> bool:

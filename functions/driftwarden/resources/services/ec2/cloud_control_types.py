@@ -78,7 +78,13 @@ LAUNCH_TEMPLATE = ResourceType(
 
 def _build_gp3_default(default: int) -> Callable[[Mapping[str, Any]], Any]:
     """Build a default that applies only to gp3 volumes. Other types derive or require the value."""
-    return lambda volume: default if volume.get("VolumeType") == "gp3" else ABSENT
+
+    def get_default(volume: Mapping[str, Any]) -> Any:
+        if volume.get("VolumeType") == "gp3":
+            return default
+        return ABSENT
+
+    return get_default
 
 
 def _drop_derived_iops(model: Model, _: Properties) -> None:
@@ -120,8 +126,10 @@ VPN_CONNECTION = ResourceType(
 def _get_default_endpoint_policy(live: Properties) -> dict[str, Any]:
     """Return the policy that allows everything. Its `Version` depends on the service."""
     policy = json_document(live.get("PolicyDocument"))
-    version = {"Version": policy["Version"]} if isinstance(policy, Mapping) and "Version" in policy else {}
-    return {**version, "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]}
+    statements = [{"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}]
+    if isinstance(policy, Mapping) and "Version" in policy:
+        return {"Version": policy["Version"], "Statement": statements}
+    return {"Statement": statements}
 
 
 VPC_ENDPOINT = ResourceType(

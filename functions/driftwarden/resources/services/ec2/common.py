@@ -45,7 +45,10 @@ def build_association_finder(
         parents = response.get(parents_field)
         if parents is None:
             raise EmptyResponseError(f"ec2:{operation}", parents_field)
-        associations = (a for parent in parents for a in parent.get("Associations") or ())
-        return next((a for a in associations if a.get(id_field) == context.id), ABSENT)
+        for parent in parents:
+            for association in parent.get("Associations") or ():
+                if association.get(id_field) == context.id:
+                    return association
+        return ABSENT
 
     return read

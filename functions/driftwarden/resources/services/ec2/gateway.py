@@ -28,6 +28,12 @@ INTERNET_GATEWAY = ResourceType(
     properties={"Tags": Prop(tag_list, write=TAGS)},
 )
 
+
+def _is_attached_to_vpc(attachment: Mapping[str, Any], context: ResourceRead) -> bool:
+    vpc_id = context.parts[1]
+    return attachment.get("VpcId") == vpc_id and attachment.get("State") not in {"detaching", "detached"}
+
+
 VPC_GATEWAY_ATTACHMENT = ResourceType(
     name="AWS::EC2::VPCGatewayAttachment",
     reader_id="{props.InternetGatewayId}|{props.VpcId}",
@@ -39,10 +45,7 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
             "DescribeInternetGateways",
             {"InternetGatewayIds": ["{id.0}"]},
             result_path="InternetGateways.0.Attachments",
-            match=lambda attachment, context: (
-                attachment.get("VpcId") == context.parts[1]
-                and attachment.get("State") not in {"detaching", "detached"}
-            ),
+            match=_is_attached_to_vpc,
         ),
     ),
     batches=(_INTERNET_GATEWAYS,),
@@ -64,8 +67,10 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
 
 
 def _count_secondary_addresses(context: ResourceRead) -> Any:
-    is_declared = "SecondaryPrivateIpAddressCount" in context.properties
-    return len(_list_secondary_addresses(context)) or (0 if is_declared else ABSENT)
+    count = len(_list_secondary_addresses(context))
+    if count or "SecondaryPrivateIpAddressCount" in context.properties:
+        return count
+    return ABSENT
 
 
 def _build_secondary_reader(field: str) -> Callable[[ResourceRead], Any]:
@@ -81,30 +86,31 @@ def _list_secondary_addresses(context: ResourceRead) -> list[Mapping[str, Any]]:
     if context.get("main.AvailabilityMode", "zonal") == "regional":
         return []
     addresses = context.get("main.NatGatewayAddresses", [])
-    return [a for number, a in enumerate(addresses) if not a.get("IsPrimary", number == 0)]
+    # Without `IsPrimary`, the first address is the primary one.
+    return [address for index, address in enumerate(addresses) if not address.get("IsPrimary", index == 0)]
 
 
 def _read_zone_addresses(context: ResourceRead) -> Any:
     """Group the addresses of a regional NAT gateway by zone, named as in the template."""
     if context.get("main.AvailabilityMode", "zonal") != "regional":
         return ABSENT
+
     zones: dict[tuple[Any, Any], list[str]] = {}
     for address in context.get("main.NatGatewayAddresses", []):
         zone = address.get("AvailabilityZone"), address.get("AvailabilityZoneId")
         if address.get("AllocationId"):
             zones.setdefault(zone, []).append(address["AllocationId"])
+
     declared = {*iter_strings(context.properties.get("AvailabilityZoneAddresses"))}
-    return [
-        {
-            "AllocationIds": sorted(ids),
-            **(
-                {"AvailabilityZone": name}
-                if name and number not in declared
-                else {"AvailabilityZoneId": number}
-            ),
-        }
-        for (name, number), ids in zones.items()
-    ] or ABSENT
+    entries = []
+    for (zone_name, zone_id), allocation_ids in zones.items():
+        entry: dict[str, Any] = {"AllocationIds": sorted(allocation_ids)}
+        if zone_name and zone_id not in declared:
+            entry["AvailabilityZone"] = zone_name
+        else:
+            entry["AvailabilityZoneId"] = zone_id
+        entries.append(entry)
+    return entries or ABSENT
 
 
 NAT_GATEWAY = ResourceType(

@@ -47,7 +47,10 @@ _CREDITS = Write(
 )
 _MONITOR = Write("MonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=_wants_monitoring)
 _UNMONITOR = Write(
-    "UnmonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=lambda u: not _wants_monitoring(u)
+    "UnmonitorInstances",
+    {"InstanceIds": ["{id}"]},
+    style="bare",
+    when=lambda update: not _wants_monitoring(update),
 )
 
 
@@ -262,7 +265,8 @@ INSTANCE = ResourceType(
 
 def _normalize_public_key(pair: Mapping[str, Any]) -> Any:
     """Replace the key's comment with the key pair name, as EC2 does."""
-    return " ".join([*str(pair.get("PublicKeyMaterial", "")).split()[:2], str(pair.get("KeyName", ""))])
+    type_and_key = str(pair.get("PublicKeyMaterial", "")).split()[:2]
+    return " ".join([*type_and_key, str(pair.get("KeyName", ""))])
 
 
 KEY_PAIR = ResourceType(

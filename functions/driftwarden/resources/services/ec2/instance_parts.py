@@ -19,13 +19,15 @@ _pick_volume_fields = pick(
 def list_volume_ids(context: ResourceRead) -> Any:
     """Return the ids of the attached EBS volumes, or ABSENT if there are none."""
     mappings = context.get("main.BlockDeviceMappings", [])
-    return [m["Ebs"]["VolumeId"] for m in mappings if get_path(m, "Ebs.VolumeId") is not ABSENT] or ABSENT
+    return [volume["VolumeId"] for volume in convert_volumes(mappings)] or ABSENT
 
 
 def read_block_devices(context: ResourceRead) -> list[dict[str, Any]]:
     """Return the block device mappings, with size and encryption from DescribeVolumes."""
-    volumes = {v.get("VolumeId"): v for v in context.get("volumes", [])}
-    return [_convert_block_device(m, volumes) for m in context.get("main.BlockDeviceMappings", [])]
+    volumes = {item.get("VolumeId"): item for item in context.get("volumes", [])}
+    return [
+        _convert_block_device(mapping, volumes) for mapping in context.get("main.BlockDeviceMappings", [])
+    ]
 
 
 def _convert_block_device(
@@ -87,7 +89,9 @@ def _infer_public_ip_setting(interface: Mapping[str, Any], is_running: bool) -> 
     owner = get_path(interface, "Association.IpOwnerId")
     if owner == "amazon":
         return True
-    return False if is_running and owner is ABSENT else UNKNOWN
+    if is_running and owner is ABSENT:
+        return False
+    return UNKNOWN
 
 
 def build_attribute_call(name: str, result_key: str) -> Call:
@@ -118,15 +122,18 @@ ASSOCIATION: Final = Call("DescribeAssociation", service="ssm")
 def read_ssm_associations(context: ResourceRead) -> Any:
     """Return the SSM documents associated with the instance, with their parameters."""
     summaries = context.get("associations")
-    return (
-        ABSENT if summaries is ABSENT else [_read_ssm_association(summary, context) for summary in summaries]
-    )
+    if summaries is ABSENT:
+        return ABSENT
+    return [_read_ssm_association(summary, context) for summary in summaries]
 
 
 def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> dict[str, Any]:
     response = context.call("DescribeAssociation", {"AssociationId": summary["AssociationId"]})
     described = response.get("AssociationDescription") or {}
-    parameters = [{"Key": k, "Value": v} for k, v in sorted((described.get("Parameters") or {}).items())]
-    return {"DocumentName": summary.get("Name")} | (
-        {"AssociationParameters": parameters} if parameters else {}
-    )
+    parameters = [
+        {"Key": name, "Value": value} for name, value in sorted((described.get("Parameters") or {}).items())
+    ]
+    association = {"DocumentName": summary.get("Name")}
+    if parameters:
+        association["AssociationParameters"] = parameters
+    return association

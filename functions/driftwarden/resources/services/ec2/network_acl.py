@@ -29,8 +29,9 @@ NETWORK_ACL = ParentType(
 
 def _is_entry(entry: Mapping[str, Any], context: ResourceRead) -> bool:
     """Match an entry against the physical id `acl|number|egress`."""
-    egress = "true" if entry.get("Egress") else "false"
-    return [str(entry.get("RuleNumber")), egress] == [context.parts[1], context.parts[2].lower()]
+    _, rule_number, egress = context.parts
+    is_egress = bool(entry.get("Egress"))
+    return str(entry.get("RuleNumber")) == rule_number and str(is_egress).lower() == egress.lower()
 
 
 NETWORK_ACL_ENTRY = ResourceType(

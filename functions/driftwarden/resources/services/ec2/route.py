@@ -54,14 +54,24 @@ def _matches_destination(destination: str | None, context: ResourceRead) -> bool
 
 
 def _build_destination_reader(name: str) -> Callable[[ResourceRead], Any]:
-    return lambda context: (
-        context.parts[1] if _matches_destination(context.get(f"main.{name}", None), context) else ABSENT
-    )
+    def read(context: ResourceRead) -> Any:
+        if _matches_destination(context.get(f"main.{name}", None), context):
+            return context.parts[1]  # The physical id is `table|destination`.
+        return ABSENT
+
+    return read
 
 
 def _build_gateway_filter(endpoint: bool) -> Callable[[Any], Any]:
     """Separate gateways from VPC endpoints, which EC2 also returns as `GatewayId`."""
-    return lambda gateway: gateway if gateway.startswith("vpce-") is endpoint else ABSENT
+
+    def convert(gateway_id: str) -> Any:
+        is_endpoint = gateway_id.startswith("vpce-")
+        if is_endpoint == endpoint:
+            return gateway_id
+        return ABSENT
+
+    return convert
 
 
 _TARGETS: Final = (
@@ -86,18 +96,23 @@ def _check_not_propagated(update: ResourceUpdate) -> None:
 
 def _finalize_replace_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build the ReplaceRoute request. Deleting and recreating the route would interrupt traffic."""
-    destination = [name for name in DESTINATIONS if update.live.get(name)]
-    target = _select_target(update)
-    target_params = {"LocalTarget": True} if target == ("GatewayId", "local") else dict([target])
-    return {**request, destination[0]: update.parts[1], **target_params}
+    destination_fields = [name for name in DESTINATIONS if update.live.get(name)]
+    target_field, target = _select_target(update)
+
+    request = {**request, destination_fields[0]: update.parts[1]}
+    if target_field == "GatewayId" and target == "local":
+        return {**request, "LocalTarget": True}
+    return {**request, target_field: target}
 
 
 def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
     """Select the baseline's single target. EC2 returns an instance together with its network interface."""
     configured = {
-        n: update.get_desired(n) for n in _ALL_TARGETS if n in update.drifted and not update.is_unset(n)
+        name: update.get_desired(name)
+        for name in _ALL_TARGETS
+        if name in update.drifted and not update.is_unset(name)
     }
-    declared = {n: v for n, v in configured.items() if n in update.record.properties}
+    declared = {name: item for name, item in configured.items() if name in update.record.properties}
     targets = declared or configured
     if targets.keys() == {"InstanceId", "NetworkInterfaceId"}:
         del targets["NetworkInterfaceId"]
@@ -121,7 +136,9 @@ def _build_route_id(route: DeployedResource) -> str:
     destination = route.fill(
         "{props.DestinationCidrBlock=}{props.DestinationIpv6CidrBlock=}{props.DestinationPrefixListId=}"
     )
-    return route.fill("{props.RouteTableId}|") + destination if destination else route.id
+    if destination:
+        return route.fill("{props.RouteTableId}|") + destination
+    return route.id
 
 
 def _list_attachments(route: ResourceState, stack: SiblingLookup) -> list[ResourceState]:

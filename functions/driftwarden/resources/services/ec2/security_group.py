@@ -1,8 +1,8 @@
-"""Security groups and their rules."""
+"""Security groups, and the rules that are declared as resources of their own."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -56,12 +56,15 @@ def _sort_like_template(live: list[Rule], declared: Any) -> list[Rule]:
     """Put declared rules first, in template order. EC2 does not preserve order."""
     rest = list(live)
     first = []
-    for rule in declared if isinstance(declared, list) else ():
-        same = (r for r in rest if isinstance(rule, Mapping) and build_rule_key(r) == build_rule_key(rule))
-        found = next(same, None)
-        if found is not None:
-            rest.remove(found)
-            first.append(found)
+    for rule in list_or_empty(declared):
+        if not isinstance(rule, Mapping):
+            continue
+        key = build_rule_key(rule)
+        for candidate in rest:
+            if build_rule_key(candidate) == key:
+                rest.remove(candidate)
+                first.append(candidate)
+                break
     return first + rest
 
 
@@ -80,10 +83,8 @@ def _read_egress(context: ResourceRead) -> list[Rule]:
 
 def _allows_all(rule: Mapping[str, Any]) -> bool:
     """Match the default egress rule that EC2 adds when the template declares none."""
-    return {k: v for k, v in rule.items() if (k, str(v)) not in ANY_PORT} == {
-        "IpProtocol": "-1",
-        "CidrIp": "0.0.0.0/0",
-    }
+    fields = {name: value for name, value in rule.items() if (name, str(value)) not in ANY_PORT}
+    return fields == {"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
 
 
 DIRECTIONS: Final = {
@@ -117,27 +118,31 @@ def _check_egress_remains(update: ResourceUpdate) -> None:
             raise UpdateFailed("revoking the extra rules would leave the group with no egress at all")
 
 
+def _index_rules(rules: Iterable[Rule]) -> dict[frozenset[tuple[str, str]], Rule]:
+    """Index rules by protocol, ports and peer."""
+    return {_drop_non_identifying(build_rule_key(rule)): rule for rule in rules}
+
+
 def _diff_rules(update: ResourceUpdate, name: str) -> tuple[list[Rule], list[Rule], list[Rule]]:
     """Return (missing rules, rules with a changed description, extra rules)."""
-    desired, live = (
-        {_drop_non_identifying(build_rule_key(r)): r for r in properties.get(name) or ()}
-        for properties in (update.desired, update.live)
-    )
-    missing = [rule for source, rule in desired.items() if source not in live]
-    reworded = [
-        rule
-        for source, rule in desired.items()
-        if source in live and (rule.get("Description") or "") != (live[source].get("Description") or "")
-    ]
-    return missing, reworded, [rule for source, rule in live.items() if source not in desired]
+    desired = _index_rules(update.desired.get(name) or ())
+    live = _index_rules(update.live.get(name) or ())
+
+    missing = []
+    reworded = []
+    for key, rule in desired.items():
+        if key not in live:
+            missing.append(rule)
+        elif (rule.get("Description") or "") != (live[key].get("Description") or ""):
+            reworded.append(rule)
+
+    extra = [rule for key, rule in live.items() if key not in desired]
+    return missing, reworded, extra
 
 
 def _revokes(desired: Any, live: Any) -> bool:
-    desired_keys, live_keys = (
-        {_drop_non_identifying(build_rule_key(rule)) for rule in rules} if isinstance(rules, list) else set()
-        for rules in (desired, live)
-    )
-    return not live_keys <= desired_keys
+    kept = _index_rules(list_or_empty(desired))
+    return any(key not in kept for key in _index_rules(list_or_empty(live)))
 
 
 def _finalize_description_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
@@ -155,7 +160,9 @@ def _build_port_normalizer(field: str) -> Callable[[Mapping[str, Any]], Any]:
     def normalize(rule: Mapping[str, Any]) -> Any:
         declared = rule.get("IpProtocol")
         has_ports = isinstance(declared, str | int) and normalize_ip_protocol(str(declared)) in WITH_PORTS
-        return rule.get(field) if has_ports else -1
+        if has_ports:
+            return rule.get(field)
+        return -1
 
     return normalize
 
@@ -168,12 +175,15 @@ _TO_PORT: Final = Prop(
     default=-1, normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference"
 )
 
-_INGRESS_RULES, _EGRESS_RULES = (
-    CustomWrite(
-        partial(_set_rules, name), tuple(verb + direction for verb in _VERBS), check=_check_egress_remains
-    )
-    for name, (direction, _) in DIRECTIONS.items()
-)
+
+def _build_rules_write(name: str) -> CustomWrite:
+    direction, _ = DIRECTIONS[name]
+    operations = tuple(verb + direction for verb in _VERBS)
+    return CustomWrite(partial(_set_rules, name), operations, check=_check_egress_remains)
+
+
+_INGRESS_RULES = _build_rules_write("SecurityGroupIngress")
+_EGRESS_RULES = _build_rules_write("SecurityGroupEgress")
 
 
 _KEY_FIELDS: Final = ("IpProtocol", "FromPort", "ToPort", *PEERS)
@@ -184,14 +194,19 @@ def is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bo
     if declared.get("SourceSecurityGroupName"):
         # EC2 returns only the id of the source group, so any group matches, but no address range does.
         declared = {"SourceSecurityGroupId": live.get("SourceSecurityGroupId"), **declared}
-    declared_key, live_key = (build_rule_key(pick_present(rule, *_KEY_FIELDS)) for rule in (declared, live))
+    declared_key = build_rule_key(pick_present(declared, *_KEY_FIELDS))
+    live_key = build_rule_key(pick_present(live, *_KEY_FIELDS))
     return declared_key == live_key
 
 
 def _fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
     """Let each unknown or secret value stand for one live value, but never for "any" address or protocol."""
     values = {value: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
-    known = {name: values[value] if _is_hidden_text(value) else value for name, value in declared.items()}
+    known = dict(declared)
+    for name, value in declared.items():
+        if _is_hidden_text(value):
+            known[name] = values[value]
+
     is_open = any(str(value) in ("0.0.0.0/0", "::/0", "-1") for value in values.values())
     return not is_open and is_declared_rule(known, live)
 
@@ -206,7 +221,9 @@ def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
     return partial(is_declared_rule, declared)
 
 
-def _build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
+def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
+    """Build a finder for the `Ingress` or `Egress` rules that other resources add to a group."""
+
     def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         _, peers = DIRECTIONS[f"SecurityGroup{kind}"]
         declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
@@ -244,7 +261,7 @@ SECURITY_GROUP = ResourceType(
             read=_read_egress,
             write=_EGRESS_RULES,
             warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
-            owned_by=_build_sibling_rule_finder("Egress"),
+            owned_by=build_sibling_rule_finder("Egress"),
             detachable=True,
             element_key=format_rule_key,
             initial_value=_get_initial_egress,
@@ -258,7 +275,7 @@ SECURITY_GROUP = ResourceType(
             never_defaulted=True,
             write=_INGRESS_RULES,
             warn=RevertWarning("traffic that only a revoked rule allows is blocked", _revokes),
-            owned_by=_build_sibling_rule_finder("Ingress"),
+            owned_by=build_sibling_rule_finder("Ingress"),
             detachable=True,
             element_key=format_rule_key,
             evidence=RECORDED,
@@ -286,43 +303,58 @@ def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
     groups = response.get("SecurityGroups")
     if groups is None:
         raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
+
     names = ("IpProtocol", "FromPort", "ToPort")
     key = build_rule_key(dict(zip(names, context.parts[1:], strict=True)))
-    permissions = [
-        p
-        for group in groups
-        for p in group.get("IpPermissions") or ()
-        if build_rule_key(pick_present(p, *names)) == key
-    ]
+    permissions = []
+    for group in groups:
+        for permission in group.get("IpPermissions") or ():
+            if build_rule_key(pick_present(permission, *names)) == key:
+                permissions.append(permission)
+
     rule = _select_rule(list(flatten_permissions(permissions, SOURCES)), context)
-    return rule if rule is ABSENT else rule | {"OfGroup": groups[0].get("GroupName")}
+    if rule is ABSENT:
+        return rule
+    return rule | {"OfGroup": groups[0].get("GroupName")}
 
 
 def _read_group_name(context: ResourceRead) -> Any:
     """Read GroupName, which a template may set to the group id."""
     declared = context.get("props.GroupName")
-    return declared if declared == context.parts[0] else context.get("main.OfGroup")
+    if declared == context.parts[0]:
+        return declared
+    return context.get("main.OfGroup")
 
 
 def _select_rule(rules: list[Rule], context: ResourceRead) -> Any:
+    """Select the rule with the declared source, else with the captured one. Without either, use the first."""
     for recorded in (context.properties, context.record.observed or {}):
         if any(recorded.get(name) for name in _SOURCE_NAMES - _NON_IDENTIFYING_FIELDS):
-            matches = (_match_recorded_rule(rules, part) for part in split_by_peer(recorded))
-            return {k: v for rule in matches if rule is not ABSENT for k, v in rule.items()} or ABSENT
+            merged: Rule = {}
+            for part in split_by_peer(recorded):
+                rule = _match_recorded_rule(rules, part)
+                if rule is not ABSENT:
+                    merged |= rule
+            return merged or ABSENT
     return next(iter(rules), ABSENT)
 
 
 def _match_recorded_rule(rules: list[Rule], recorded: Mapping[str, Any]) -> Any:
     """Find the rule with the recorded source, preferring an exact match."""
-    declared = build_rule_key({k: v for k, v in recorded.items() if k in _INGRESS})
+    declared = build_rule_key({name: value for name, value in recorded.items() if name in _INGRESS})
+    for rule in rules:
+        if build_rule_key(rule) == declared:
+            return rule
+
     source = _drop_non_identifying(declared)
-    exact = (rule for rule in rules if build_rule_key(rule) == declared)
-    reworded = (rule for rule in rules if _drop_non_identifying(build_rule_key(rule)) == source)
-    return next(exact, None) or next(reworded, ABSENT)
+    for rule in rules:
+        if _drop_non_identifying(build_rule_key(rule)) == source:
+            return rule
+    return ABSENT
 
 
 def _drop_non_identifying(identity: frozenset[tuple[str, str]]) -> frozenset[tuple[str, str]]:
-    return frozenset((k, v) for k, v in identity if k not in _NON_IDENTIFYING_FIELDS)
+    return frozenset((name, value) for name, value in identity if name not in _NON_IDENTIFYING_FIELDS)
 
 
 _SOURCE_NAMES: Final = frozenset(property_name for _, fields in SOURCES for property_name in fields.values())

@@ -5,12 +5,19 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from driftwarden.resources.spec.identity import LiveAttribute, Pattern
+from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
 from driftwarden.resources.spec.types import Call
 
-GROUP_ATTRIBUTES: Final[Mapping[str, Pattern | LiveAttribute]] = {
+
+def _get_group_id(group: DeployedResource) -> str:
     # A name cannot start with `sg-` (CreateSecurityGroup reference).
-    "GroupId": lambda group: group.id if group.id.startswith("sg-") else group.fill("{attrs.IdOfName}"),
+    if group.id.startswith("sg-"):
+        return group.id
+    return group.fill("{attrs.IdOfName}")
+
+
+GROUP_ATTRIBUTES: Final[Mapping[str, Pattern | LiveAttribute]] = {
+    "GroupId": _get_group_id,
     "Id": "{attrs.GroupId}",
     "IdOfName": LiveAttribute(
         "GroupId", Call("DescribeSecurityGroups", {"GroupNames": ["{id}"]}, result_path="SecurityGroups.0")

@@ -16,6 +16,7 @@ ANY_PORT: Final = frozenset({("FromPort", "-1"), ("ToPort", "-1")})
 
 Rule = dict[str, Any]
 Sources = tuple[tuple[str, Mapping[str, str]], ...]
+"""Each list of an EC2 permission, with the rule property for each field of its elements."""
 
 SOURCES: Final[Sources] = (
     ("IpRanges", {"CidrIp": "CidrIp"}),
@@ -28,24 +29,26 @@ DESTINATIONS: Final[Sources] = (
     ("UserIdGroupPairs", {"GroupId": "DestinationSecurityGroupId"}),
     ("PrefixListIds", {"PrefixListId": "DestinationPrefixListId"}),
 )
-PEERS: Final = tuple(dict.fromkeys(next(iter(fields.values())) for _, fields in (*SOURCES, *DESTINATIONS)))
+PEERS: Final = (
+    "CidrIp",
+    "CidrIpv6",
+    "SourceSecurityGroupId",
+    "SourcePrefixListId",
+    "DestinationSecurityGroupId",
+    "DestinationPrefixListId",
+)
+"""The properties that name a rule's peer: its source or destination."""
 
 
 def flatten_permissions(permissions: Iterable[Mapping[str, Any]], peers: Sources) -> Iterator[Rule]:
     """Yield one rule per source, in `peers` order. A permission without sources yields one rule."""
     for permission in permissions:
         base = pick_present(permission, "IpProtocol", "FromPort", "ToPort")
-        rules = [
-            base
-            | {
-                property_name: source[api_name]
-                for api_name, property_name in fields.items()
-                if source.get(api_name) is not None
-            }
-            | pick_present(source, "Description")
-            for list_field, fields in peers
-            for source in permission.get(list_field) or ()
-        ]
+        rules = []
+        for list_field, fields in peers:
+            for source in permission.get(list_field) or ():
+                peer = {fields[name]: value for name, value in pick_present(source, *fields).items()}
+                rules.append(base | peer | pick_present(source, "Description"))
         yield from rules or [base]
 
 
@@ -56,23 +59,37 @@ def pick_present(value: Mapping[str, Any], *names: str) -> Rule:
 
 def build_rule_key(rule: Mapping[str, Any]) -> frozenset[tuple[str, str]]:
     """Build a comparison key with normalized protocol, ports and CIDR blocks."""
-    fields = {k: str(v) for k, v in rule.items() if v not in (None, "") and (k, str(v)) not in ANY_PORT}
-    fields |= {k: normalize_cidr(v) for k, v in fields.items() if k in _CIDRS}
+    fields = {}
+    for name, value in rule.items():
+        text = str(value)
+        if value in (None, "") or (name, text) in ANY_PORT:
+            continue
+        if name in _CIDRS:
+            text = normalize_cidr(text)
+        fields[name] = text
+
     fields["IpProtocol"] = normalize_ip_protocol(str(rule.get("IpProtocol")))
-    ignored = () if fields["IpProtocol"] in WITH_PORTS else ("FromPort", "ToPort")
-    return frozenset((k, v) for k, v in fields.items() if k not in ignored)
+    if fields["IpProtocol"] not in WITH_PORTS:
+        fields.pop("FromPort", None)
+        fields.pop("ToPort", None)
+    return frozenset(fields.items())
 
 
 def format_rule_key(rule: Any) -> str | None:
     """Return the protocol, ports and peer of a rule, such as `tcp:22:0.0.0.0/0` or `all:sg-0123`."""
     if not isinstance(rule, Mapping):
         return None
+
     fields = dict(build_rule_key(rule))
     bounds = [fields[name] for name in ("FromPort", "ToPort") if name in fields]
     # For ICMP they are a type and a code, so 3-3 differs from type 3 with any code.
-    ports = "-".join(bounds if fields["IpProtocol"].startswith("icmp") else dict.fromkeys(bounds))
+    if not fields["IpProtocol"].startswith("icmp"):
+        bounds = list(dict.fromkeys(bounds))
+
+    protocol = fields["IpProtocol"].replace("-1", "all")
+    ports = "-".join(bounds)
     peer = next((fields[name] for name in (*PEERS, "SourceSecurityGroupName") if name in fields), "")
-    return ":".join(filter(None, (fields["IpProtocol"].replace("-1", "all"), ports, peer)))
+    return ":".join(part for part in (protocol, ports, peer) if part)
 
 
 def split_by_peer(rule: Mapping[str, Any]) -> list[Rule]:

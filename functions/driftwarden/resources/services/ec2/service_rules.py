@@ -24,14 +24,20 @@ _FIELDS: Final = (
 
 def find_emr_rules(direction: str, stack: SiblingLookup) -> Iterator[dict[str, Any]]:
     """Yield the `Ingress` or `Egress` rules of the stack's clusters, each with its `GroupId`."""
-    peer = "SourceSecurityGroupId" if direction == "Ingress" else "DestinationSecurityGroupId"
     for cluster in stack.find_by_type("AWS::EMR::Cluster"):
-        *nodes, service = (get_path(cluster.properties, f"Instances.{name}") for name in _FIELDS)
+        primary, core, service = (get_path(cluster.properties, f"Instances.{name}") for name in _FIELDS)
+        nodes = (primary, core)
+
+        # Each rule is (group, peer group, traffic).
         if direction == "Ingress":
-            rules = [*product(nodes, nodes, _BETWEEN_NODES), (service, nodes[0], _TO_SERVICE)]
+            peer = "SourceSecurityGroupId"
+            rules = list(product(nodes, nodes, _BETWEEN_NODES))
+            rules.append((service, primary, _TO_SERVICE))
             rules += [(node, service, _FROM_SERVICE) for node in nodes]
         else:
+            peer = "DestinationSecurityGroupId"
             rules = [(service, node, _FROM_SERVICE) for node in nodes]
+
         for group, other, (protocol, low, high) in rules:
             if isinstance(group, str) and isinstance(other, str):
                 yield {"GroupId": group, peer: other, "IpProtocol": protocol, "FromPort": low, "ToPort": high}

@@ -52,12 +52,15 @@ _EXCLUSIONS: Final = (
 def _convert_encryption_control(control: Mapping[str, Any]) -> dict[str, Any]:
     """Convert each exclusion's state to CloudFormation's `enable` or `disable`."""
     states = control.get("ResourceExclusions") or {}
-    excluded = {
-        f"{name}Exclusion": "enable" if states[name].get("State") in ("enabled", "enabling") else "disable"
-        for name in _EXCLUSIONS
-        if states.get(name)
-    }
-    return {**pick("Mode")(control), **excluded}
+    result: dict[str, Any] = pick("Mode")(control)
+    for name in _EXCLUSIONS:
+        if not states.get(name):
+            continue
+        if states[name].get("State") in ("enabled", "enabling"):
+            result[f"{name}Exclusion"] = "enable"
+        else:
+            result[f"{name}Exclusion"] = "disable"
+    return result
 
 
 _ID_PARAMS: Final = {"VpcId": "{id}"}
@@ -132,8 +135,10 @@ _SUBNET_ATTRIBUTE = Write("ModifySubnetAttribute", {"SubnetId": "{id}"}, style="
 
 def _find_active_ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:
     """Skip disassociated blocks, which stay listed for a while."""
-    used = (b for b in blocks if get_path(b, "Ipv6CidrBlockState.State") in ("associated", "associating"))
-    return next((block.get("Ipv6CidrBlock", ABSENT) for block in used), ABSENT)
+    for block in blocks:
+        if get_path(block, "Ipv6CidrBlockState.State") in ("associated", "associating"):
+            return block.get("Ipv6CidrBlock", ABSENT)
+    return ABSENT
 
 
 _IPV6_ONLY: Final = ("Ipv6Native",)

@@ -62,7 +62,8 @@ def _describe_service(service: Child, read: ChildRead) -> Child:
 def _get_service_names(record: ResourceState) -> list[str]:
     """Return the name in a service ARN, in `ARN|cluster` (Cloud Control) or in `cluster|name`."""
     parts = record.physical_id.split("|")
-    return [next((part for part in parts if ":service/" in part), parts[-1]).rpartition("/")[2]]
+    service = next((part for part in parts if ":service/" in part), parts[-1])
+    return [service.rpartition("/")[2]]
 
 
 _CLUSTER_CHILDREN = (

@@ -26,6 +26,12 @@ def _keep_associated_providers(cluster: Properties) -> list[Any]:
     ]
 
 
+def _lacks_room_to_rebalance(service: Properties) -> bool:
+    if service.get("AvailabilityZoneRebalancing") != "ENABLED":
+        return False
+    return get_number(service, "DeploymentConfiguration.MaximumPercent", 200) <= _ALL_TASKS
+
+
 CLUSTER_DEPENDENCIES: Final = (
     Dependency(
         (_STRATEGY,),
@@ -51,10 +57,7 @@ SERVICE_DEPENDENCIES: Final = (
     Dependency(
         ("AvailabilityZoneRebalancing",),
         on=("DeploymentConfiguration.MaximumPercent",),
-        when=lambda service: (
-            service.get("AvailabilityZoneRebalancing") == "ENABLED"
-            and get_number(service, "DeploymentConfiguration.MaximumPercent", 200) <= _ALL_TASKS
-        ),
+        when=_lacks_room_to_rebalance,
         reason="it requires a MaximumPercent above 100",
         value="DISABLED",
         evidence=ERROR_MESSAGE,
@@ -78,4 +81,6 @@ def finalize_service_request(update: ResourceUpdate, request: dict[str, Any]) ->
         live = update.get("main.deploymentConfiguration", {})
         disabled = {name: block for name, block in _DISABLED.items() if live.get(name, {}).get("enable")}
         request["deploymentConfiguration"] = disabled | request["deploymentConfiguration"]
-    return request | ({"forceNewDeployment": True} if "capacityProviderStrategy" in request else {})
+    if "capacityProviderStrategy" in request:
+        return {**request, "forceNewDeployment": True}
+    return request

@@ -33,11 +33,12 @@ def build_extractor(operation: str, field: str, name: str) -> Callable[[Any, Res
     def read(response: Any, _: ResourceRead) -> Any:
         items = response.get(field)
         if items and items[0].get(name):
-            return (
-                ABSENT if items[0].get("status") in {"DEPROVISIONING", "DRAINING", "INACTIVE"} else items[0]
-            )
-        reasons = [str(f.get("reason", "")) for f in response.get("failures") or ()]
-        failure = next((r for r in reasons if r != "MISSING"), None)
+            if items[0].get("status") in {"DEPROVISIONING", "DRAINING", "INACTIVE"}:
+                return ABSENT
+            return items[0]
+
+        reasons = [str(failure.get("reason", "")) for failure in response.get("failures") or ()]
+        failure = next((reason for reason in reasons if reason != "MISSING"), None)
         if failure is not None:
             raise ReadError(
                 f"ecs:{operation} failed with {failure or 'no reason'}. Run the scan again.",

@@ -40,29 +40,38 @@ def _get_cluster(context: ResourceRead) -> str:
     """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
     if len(context.parts) > 1:
         return requests.split_id(context)[0]
-    resource = context.id.rpartition(":")[2].split("/") if context.id.startswith("arn:") else []
-    if len(resource) == len(("service", "cluster", "name")):
-        return resource[1]
+    if context.id.startswith("arn:"):
+        # An older ARN ends with `service/NAME`, without the cluster.
+        segments = context.id.rpartition(":")[2].split("/")
+        if len(segments) == len(("service", "cluster", "name")):
+            return segments[1]
+
     declared = context.get("props.Cluster")
-    return declared if isinstance(declared, str) else "default"
+    if isinstance(declared, str):
+        return declared
+    return "default"
 
 
 def _read_placement(context: ResourceRead) -> Any:
     """Read the placement strategy, which applies only to the EC2 and EXTERNAL launch types."""
     strategy = context.get("main.placementStrategy", [])
     supports_placement = context.get("main.launchType") in {"EC2", "EXTERNAL"}
-    return capitalize_keys()(strategy) if strategy or supports_placement else ABSENT
+    if strategy or supports_placement:
+        return capitalize_keys()(strategy)
+    return ABSENT
 
 
 def _read_capacity_providers(context: ResourceRead) -> Any:
     strategy = context.get("main.capacityProviderStrategy", [])
-    return capitalize_keys()(strategy) if strategy or not context.get("main.launchType", "") else ABSENT
+    if strategy or not context.get("main.launchType", ""):
+        return capitalize_keys()(strategy)
+    return ABSENT
 
 
 def _read_lattice_configurations(context: ResourceRead) -> Any:
     """Read from the PRIMARY deployment, because the service description lacks this field."""
     deployments = context.get("main.deployments", [])
-    current: Mapping[str, Any] = next((d for d in deployments if d.get("status") == "PRIMARY"), {})
+    current: Mapping[str, Any] = next((item for item in deployments if item.get("status") == "PRIMARY"), {})
     return capitalize_keys()(current.get("vpcLatticeConfigurations") or []) or ABSENT
 
 
@@ -82,8 +91,8 @@ _DEPLOYMENT_PROPERTIES: Final = frozenset(
 
 def _check_service(update: ResourceUpdate) -> None:
     controller = update.get("main.deploymentController.type", "ECS")
-    externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted) if controller != "ECS" else []
-    if externally_managed:
+    externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted)
+    if controller != "ECS" and externally_managed:
         raise UpdateFailed(f"{', '.join(externally_managed)} is set by its {controller} deployments")
     if "DesiredCount" in update.drifted and _is_scaled(update):
         raise UpdateFailed("Application Auto Scaling sets its DesiredCount, which a revert would undo")
@@ -92,7 +101,11 @@ def _check_service(update: ResourceUpdate) -> None:
 def _is_scaled(update: ResourceUpdate) -> bool:
     resource = update.get("main.serviceArn").rpartition(":")[2]
     if resource.count("/") == 1:
-        resource = f"service/{update.get('main.clusterArn').rpartition('/')[2]}/{resource.partition('/')[2]}"
+        # An older ARN lacks the cluster.
+        cluster = update.get("main.clusterArn").rpartition("/")[2]
+        name = resource.partition("/")[2]
+        resource = f"service/{cluster}/{name}"
+
     request = {
         "ServiceNamespace": "ecs",
         "ResourceIds": [resource],
@@ -131,8 +144,12 @@ def _is_released_revision(value: ControlledValue) -> bool:
     """Match another revision of the task definition, if CodeDeploy or an external controller deploys it."""
     if get_setting(value.record, "DeploymentController.Type") not in ("CODE_DEPLOY", "EXTERNAL"):
         return False
-    before, after = (str(arn).rpartition("/")[2].partition(":")[0] for arn in (value.expected, value.actual))
-    return before == after
+    return _get_family(value.expected) == _get_family(value.actual)
+
+
+def _get_family(task_definition: Any) -> str:
+    """Return `web` for `arn:...:task-definition/web:7`."""
+    return str(task_definition).rpartition("/")[2].partition(":")[0]
 
 
 def _is_latest_platform(value: ControlledValue) -> bool:
@@ -152,7 +169,13 @@ def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[t
     # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
     *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
     *prefix, name = service.split("/")
-    cluster = next(iter((*prefix[1:], *clusters)), get_text(record, "Cluster", "default"))
+    if len(prefix) > 1:  # The ARN ends with `service/CLUSTER/NAME`.
+        cluster = prefix[1]
+    elif clusters:
+        cluster = clusters[0]
+    else:
+        cluster = get_text(record, "Cluster", "default")
+
     target = ("--cluster", cluster, "--service", name)
     controller = get_value(record.properties, ("DeploymentController", "Type"))
     if controller == "CODE_DEPLOY":

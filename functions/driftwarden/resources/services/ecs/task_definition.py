@@ -40,29 +40,33 @@ def _convert_container(container: Mapping[str, Any]) -> dict[str, Any]:
     result = capitalize_keys(*_USER_MAPS)(container)
     if "LinuxParameters" in result:
         linux = result["LinuxParameters"]
-        capabilities = {"Capabilities": _drop_empty(linux["Capabilities"])} if "Capabilities" in linux else {}
-        result["LinuxParameters"] = _drop_empty(linux | capabilities)
+        if "Capabilities" in linux:
+            linux["Capabilities"] = _drop_empty(linux["Capabilities"])
+        result["LinuxParameters"] = _drop_empty(linux)
     defaults = {"Cpu": 0, "VersionConsistency": "enabled"}
-    return {k: v for k, v in _drop_empty(result).items() if defaults.get(k) != v}
+    return {name: value for name, value in _drop_empty(result).items() if defaults.get(name) != value}
 
 
 def _drop_empty(value: Mapping[str, Any]) -> dict[str, Any]:
-    return {k: v for k, v in value.items() if v not in ([], {})}
+    return {name: item for name, item in value.items() if item not in ([], {})}
 
 
 def _convert_volume(volume: Mapping[str, Any]) -> dict[str, Any]:
-    result = {_VOLUME_FIELD_NAMES.get(k, k): v for k, v in capitalize_keys(*_USER_MAPS)(volume).items()}
+    result = _rename_keys(capitalize_keys(*_USER_MAPS)(volume), _VOLUME_FIELD_NAMES)
     if "EFSVolumeConfiguration" in result:
         result["EFSVolumeConfiguration"] = _convert_efs_config(result["EFSVolumeConfiguration"])
     return result
 
 
 def _convert_efs_config(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    result = {"FilesystemId" if k == "FileSystemId" else k: v for k, v in configuration.items()}
+    result = _rename_keys(configuration, {"FileSystemId": "FilesystemId"})
     if "AuthorizationConfig" in result:
-        authorization = result["AuthorizationConfig"]
-        result["AuthorizationConfig"] = {"IAM" if k == "Iam" else k: v for k, v in authorization.items()}
+        result["AuthorizationConfig"] = _rename_keys(result["AuthorizationConfig"], {"Iam": "IAM"})
     return result
+
+
+def _rename_keys(fields: Mapping[str, Any], new_names: Mapping[str, str]) -> dict[str, Any]:
+    return {new_names.get(name, name): value for name, value in fields.items()}
 
 
 _VOLUME_FIELD_NAMES: Final = {

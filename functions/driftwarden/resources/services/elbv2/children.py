@@ -59,6 +59,19 @@ def _get_certificates(record: ResourceState) -> list[str]:
     ]
 
 
+def _get_removal_refusal(listener: Child) -> str:
+    if listener["Rules"]:
+        return "its rules would be deleted with it"
+    return ""
+
+
+def _is_own_certificate(certificate: Child, read: ChildRead) -> bool:
+    """Match the default certificate, and those in the listener's `Certificates` property."""
+    if certificate.get("IsDefault"):
+        return True
+    return certificate["CertificateArn"] in _get_certificates(read.record)
+
+
 LOAD_BALANCER_CHILDREN = (
     ChildCollection(
         name="Listeners",
@@ -79,7 +92,7 @@ LOAD_BALANCER_CHILDREN = (
             Write("DeleteListener", {"ListenerArn": "{child.ListenerArn}"}),
             ("{child.ListenerArn}",),
             "connections to the port fail",
-            refuse=lambda listener: "its rules would be deleted with it" if listener["Rules"] else "",
+            refuse=_get_removal_refusal,
         ),
     ),
 )
@@ -118,10 +131,7 @@ LISTENER_CHILDREN = (
             ),
         ),
         # The default certificate can be listed twice, once with IsDefault false (API reference).
-        is_implicit=lambda certificate, read: (
-            bool(certificate.get("IsDefault"))
-            or certificate["CertificateArn"] in _get_certificates(read.record)
-        ),
+        is_implicit=_is_own_certificate,
         created_by="AddListenerCertificates",
         level=SeverityLevel.MEDIUM,
         effect="The listener serves an added certificate",

@@ -39,8 +39,12 @@ def build_attributes_call(operation: str, arn_field: str) -> Call:
 
 def normalize_attributes(attributes: list[Mapping[str, Any]]) -> Any:
     """Sort attributes by key and drop those without a key or value."""
-    valid = [a for a in attributes if a.get("Key") is not None and a.get("Value") is not None]
-    return sort_by("Key")([pick("Key", "Value")(a) for a in valid])
+    valid = [
+        attribute
+        for attribute in attributes
+        if attribute.get("Key") is not None and attribute.get("Value") is not None
+    ]
+    return sort_by("Key")([pick("Key", "Value")(attribute) for attribute in valid])
 
 
 TAGS: Final = TagWrite("AddTags", "RemoveTags", {"ResourceArns": ["{id}"]})

@@ -27,10 +27,15 @@ _NOT_FOUND: Final = ("ListenerNotFound",)
 def _modify_listener(update: ResourceUpdate) -> None:
     """Update the listener. Protocol, certificate and security policy must change in one request."""
     secure = update.desired.get("Protocol") in _SECURE
-    fields = ("Port", "Protocol", "DefaultActions", *(_SECURE_ONLY if secure else ()))
+    fields = ["Port", "Protocol", "DefaultActions"]
+    if secure:
+        fields.extend(_SECURE_ONLY)
+
     request: dict[str, Any] = {"ListenerArn": update.id}
     for name in fields:
-        value = _build_request_field(name, update) if update.differs(name) else ABSENT
+        if not update.differs(name):
+            continue
+        value = _build_request_field(name, update)
         if value is not ABSENT:
             request[name] = value
     if len(request) > 1:
@@ -41,7 +46,9 @@ def _modify_listener(update: ResourceUpdate) -> None:
 
 def _build_request_field(name: str, update: ResourceUpdate) -> Any:
     """Return the value of a ModifyListener field, or ABSENT to omit it."""
-    return _FIELD_BUILDERS[name](update) if name in _FIELD_BUILDERS else update.get_desired(name)
+    if name in _FIELD_BUILDERS:
+        return _FIELD_BUILDERS[name](update)
+    return update.get_desired(name)
 
 
 _SECURE: Final = frozenset({"HTTPS", "TLS"})
@@ -59,54 +66,74 @@ def _build_actions(update: ResourceUpdate) -> Any:
             continue
         if not has_secret:
             raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; set it by hand")
-        oidc_config = {k: v for k, v in oidc.items() if k != "ClientSecret"} | {
-            "UseExistingClientSecret": True
-        }
+        oidc_config = {name: value for name, value in oidc.items() if name != "ClientSecret"}
+        oidc_config["UseExistingClientSecret"] = True
         result.append(action | {"AuthenticateOidcConfig": oidc_config})
     return result
 
 
 def _get_default_certificate(certificates: Any) -> Any:
     """Return the ARN of the default certificate, or ABSENT."""
-    listed = certificates if isinstance(certificates, list) else []
-    defaults = (c for c in listed if c.get("IsDefault"))
-    return next(defaults, listed[0] if listed else {}).get("CertificateArn", ABSENT)
+    listed = list_or_empty(certificates)
+    if not listed:
+        return ABSENT
+    default = next((certificate for certificate in listed if certificate.get("IsDefault")), listed[0])
+    return default.get("CertificateArn", ABSENT)
 
 
 def _build_certificates(update: ResourceUpdate) -> Any:
     desired, live = map(_get_default_certificate, update.get_values("Certificates"))
     if desired is ABSENT:
         raise UpdateFailed("the expected values have no certificate for this HTTPS or TLS listener")
-    return ABSENT if desired == live else [{"CertificateArn": desired}]
+    if desired == live:
+        return ABSENT
+    return [{"CertificateArn": desired}]
+
+
+def _list_certificate_arns(listener: Properties) -> list[str]:
+    certificates = listener.get("Certificates") or ()
+    return [item["CertificateArn"] for item in certificates if item.get("CertificateArn")]
 
 
 def _set_additional_certificates(update: ResourceUpdate) -> None:
-    desired, live = (
-        [c["CertificateArn"] for c in properties.get("Certificates") or () if c.get("CertificateArn")]
-        for properties in (update.desired, update.live)
-    )
+    desired = _list_certificate_arns(update.desired)
+    live = _list_certificate_arns(update.live)
     default, live_default = map(_get_default_certificate, update.get_values("Certificates"))
-    for operation, arns in (
-        ("AddListenerCertificates", [arn for arn in desired if arn not in live and arn != default]),
-        ("RemoveListenerCertificates", [arn for arn in live if arn not in desired and arn != live_default]),
-    ):
-        if arns:
-            certificates = [{"CertificateArn": arn} for arn in arns]
-            update.call(operation, {"ListenerArn": update.id, "Certificates": certificates})
+
+    missing = [{"CertificateArn": arn} for arn in desired if arn not in live and arn != default]
+    if missing:
+        update.call("AddListenerCertificates", {"ListenerArn": update.id, "Certificates": missing})
+
+    extra = [{"CertificateArn": arn} for arn in live if arn not in desired and arn != live_default]
+    if extra:
+        update.call("RemoveListenerCertificates", {"ListenerArn": update.id, "Certificates": extra})
 
 
 def _build_mutual_authentication(update: ResourceUpdate) -> Any:
-    configured = {} if update.is_unset("MutualAuthentication") else update.get_desired("MutualAuthentication")
-    return {"Mode": "off"} | {k: v for k, v in configured.items() if k != "TrustStoreAssociationStatus"}
+    settings = {"Mode": "off"}
+    if not update.is_unset("MutualAuthentication"):
+        settings.update(update.get_desired("MutualAuthentication"))
+    settings.pop("TrustStoreAssociationStatus", None)
+    return settings
+
+
+def _build_ssl_policy(update: ResourceUpdate) -> Any:
+    if update.is_unset("SslPolicy"):
+        return ABSENT
+    return update.get_desired("SslPolicy")
+
+
+def _build_alpn_policy(update: ResourceUpdate) -> Any:
+    if update.is_unset("AlpnPolicy"):
+        return ["None"]
+    return update.get_desired("AlpnPolicy")
 
 
 _FIELD_BUILDERS: Final[Mapping[str, Callable[[ResourceUpdate], Any]]] = {
     "DefaultActions": _build_actions,
     "Certificates": _build_certificates,
-    "SslPolicy": lambda update: ABSENT if update.is_unset("SslPolicy") else update.get_desired("SslPolicy"),
-    "AlpnPolicy": lambda update: (
-        ["None"] if update.is_unset("AlpnPolicy") else update.get_desired("AlpnPolicy")
-    ),
+    "SslPolicy": _build_ssl_policy,
+    "AlpnPolicy": _build_alpn_policy,
     "MutualAuthentication": _build_mutual_authentication,
 }
 

@@ -19,6 +19,7 @@ from driftwarden.resources.spec.sources import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.types import Call, Prop, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, removes_elements
 
+_STATIC_ADDRESS_FIELDS: Final = ("AllocationId", "PrivateIPv4Address", "IPv6Address")
 _NOT_FOUND: Final = ("LoadBalancerNotFound",)
 
 
@@ -29,10 +30,10 @@ def _disables_deletion_protection(desired: Any, live: Any) -> bool:
 
 def _check_no_static_addresses(update: ResourceUpdate) -> None:
     """Fail if a Network Load Balancer has static addresses, which SetSubnets would drop."""
-    zones = update.get("main.AvailabilityZones", [])
-    addresses = [address for zone in zones for address in zone.get("LoadBalancerAddresses") or ()]
-    if any(a.get("AllocationId") or a.get("PrivateIPv4Address") or a.get("IPv6Address") for a in addresses):
-        raise UpdateFailed("changing subnets would replace the load balancer's static IP addresses")
+    for zone in update.get("main.AvailabilityZones", []):
+        for address in zone.get("LoadBalancerAddresses") or ():
+            if any(address.get(field) for field in _STATIC_ADDRESS_FIELDS):
+                raise UpdateFailed("changing subnets would replace the load balancer's static IP addresses")
 
 
 def _convert_subnet_mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -40,22 +41,26 @@ def _convert_subnet_mappings(zones: list[Mapping[str, Any]]) -> list[dict[str, A
 
 
 def _convert_subnet_mapping(zone: Mapping[str, Any]) -> dict[str, Any]:
-    pick_addresses = pick("AllocationId", "PrivateIPv4Address", "IPv6Address")
-    addresses = zone.get("LoadBalancerAddresses") or ()
-    result = {name: value for address in addresses for name, value in pick_addresses(address).items()}
-    prefixes = zone.get("SourceNatIpv6Prefixes") or ()
-    prefix = {"SourceNatIpv6Prefix": prefixes[0]} if prefixes else {}
-    return {"SubnetId": zone["SubnetId"], **result, **prefix}
+    mapping = {"SubnetId": zone["SubnetId"]}
+    for address in zone.get("LoadBalancerAddresses") or ():
+        mapping.update(pick(*_STATIC_ADDRESS_FIELDS)(address))
+    if prefixes := zone.get("SourceNatIpv6Prefixes"):
+        mapping["SourceNatIpv6Prefix"] = prefixes[0]
+    return mapping
 
 
 def _complete_subnets_request(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
     """Add the required list, and a changed address type, against which the subnets are validated."""
-    kind = {"IpAddressType": update.desired.get("IpAddressType", "ipv4")}
-    return {
-        "Subnets": update.desired["Subnets"],
-        **(kind if update.differs("IpAddressType") else {}),
-        **request,
-    }
+    required = {"Subnets": update.desired["Subnets"]}
+    if update.differs("IpAddressType"):
+        required["IpAddressType"] = update.desired.get("IpAddressType", "ipv4")
+    return required | request
+
+
+def _omit_zero_capacity(capacity: Mapping[str, Any]) -> Any:
+    if capacity.get("CapacityUnits", 0) > 0:
+        return capacity
+    return ABSENT
 
 
 _SUBNETS = Write(
@@ -132,7 +137,7 @@ LOAD_BALANCER = ParentType(
             ],
         ),
         "MinimumLoadBalancerCapacity": Prop(
-            lambda capacity: capacity if capacity.get("CapacityUnits", 0) > 0 else ABSENT,
+            _omit_zero_capacity,
             response_path="capacity",
             write=_CAPACITY_RESERVATION,
             remove=Write(

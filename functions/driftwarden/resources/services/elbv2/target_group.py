@@ -14,8 +14,8 @@ from driftwarden.resources.spec.converters import omit_field, pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty
+from driftwarden.resources.spec.responses import get_list, get_path
+from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_elements
@@ -29,9 +29,9 @@ def _read_targets(context: ResourceRead) -> Any:
     if described is ABSENT:
         return ABSENT
     return [
-        _convert_target(d.get("Target") or {}, context)
-        for d in described
-        if get_path(d, "TargetHealth.State") != "draining"
+        _convert_target(description.get("Target") or {}, context)
+        for description in described
+        if get_path(description, "TargetHealth.State") != "draining"
     ]
 
 
@@ -41,6 +41,7 @@ def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[st
         result["Port"] = target["Port"]
     if context.get("main.TargetType") == "ip" and target.get("AvailabilityZone") not in (None, "all"):
         result["AvailabilityZone"] = target["AvailabilityZone"]
+
     # cdkd omits a default port or zone. Keep declared ones, or they would look like a template mismatch.
     for declared in context.get("props.Targets", []):
         fields = pick("Id", "Port", "AvailabilityZone")(declared)
@@ -59,14 +60,17 @@ def _check_targets_declared(update: ResourceUpdate) -> None:
 
 def _set_targets(update: ResourceUpdate) -> None:
     """Register missing targets, then deregister extra ones."""
-    desired, live = ({_get_target_key(t): t for t in targets} for targets in update.get_values("Targets", ()))
-    changes = (
-        ("RegisterTargets", [_serialize_target(t) for a, t in desired.items() if a not in live]),
-        ("DeregisterTargets", [_serialize_target(t) for a, t in live.items() if a not in desired]),
-    )
-    for operation, targets in changes:
-        if targets:
-            update.call(operation, {"TargetGroupArn": update.id, "Targets": targets})
+    desired_targets, live_targets = update.get_values("Targets", ())
+    desired = {_get_target_key(target): target for target in desired_targets}
+    live = {_get_target_key(target): target for target in live_targets}
+
+    missing = [_serialize_target(target) for key, target in desired.items() if key not in live]
+    if missing:
+        update.call("RegisterTargets", {"TargetGroupArn": update.id, "Targets": missing})
+
+    extra = [_serialize_target(target) for key, target in live.items() if key not in desired]
+    if extra:
+        update.call("DeregisterTargets", {"TargetGroupArn": update.id, "Targets": extra})
 
 
 def _get_target_key(target: Mapping[str, Any]) -> tuple[str, str]:
@@ -89,17 +93,14 @@ def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterat
     """Treat all targets as managed when an ECS service or Auto Scaling group uses the group."""
     if any(pair.contains(record.physical_id) for pair in find_target_group_pairs(stack)):
         yield ALL_ELEMENTS
+
     for other in stack.find_by_type(
         "AWS::ECS::Service", "AWS::ECS::TaskSet", "AWS::AutoScaling::AutoScalingGroup"
     ):
-        balancers = [
-            item for item in list_or_empty(other.properties.get("LoadBalancers")) if isinstance(item, Mapping)
-        ]
-        groups = [item.get("TargetGroupArn") for item in balancers]
-        groups += [
-            get_path(item, "Identifier") for item in list_or_empty(other.properties.get("TrafficSources"))
-        ]
-        if record.physical_id in [*groups, *list_or_empty(other.properties.get("TargetGroupARNs"))]:
+        groups = [get_path(item, "TargetGroupArn") for item in get_list(other.properties, "LoadBalancers")]
+        groups += [get_path(item, "Identifier") for item in get_list(other.properties, "TrafficSources")]
+        groups += get_list(other.properties, "TargetGroupARNs")
+        if record.physical_id in groups:
             yield ALL_ELEMENTS
 
 
@@ -117,13 +118,17 @@ def _build_health_check_default(
 
 
 def _get_default_path(group: Mapping[str, Any]) -> str:
-    return "/AWS.ALB/healthcheck" if group.get("ProtocolVersion") == "GRPC" else "/"
+    if group.get("ProtocolVersion") == "GRPC":
+        return "/AWS.ALB/healthcheck"
+    return "/"
 
 
 def _get_longest_timeout(group: Properties) -> float:
     """Only an Application Load Balancer rejects a timeout that equals the interval."""
     interval = get_number(group, "HealthCheckIntervalSeconds", float("inf"))
-    return interval - 1 if group.get("Protocol", "HTTP") in ("HTTP", "HTTPS") else interval
+    if group.get("Protocol", "HTTP") in ("HTTP", "HTTPS"):
+        return interval - 1
+    return interval
 
 
 TARGET_GROUP = ResourceType(

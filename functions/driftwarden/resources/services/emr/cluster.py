@@ -24,7 +24,8 @@ from driftwarden.resources.spec.converters import (
     tag_list,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
-from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, refers_to
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, mapping_or_empty, refers_to
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     NOT_IN_RESPONSE,
@@ -96,8 +97,7 @@ def _build_instance_props(*paths: str) -> dict[str, Prop]:
 
 def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
     """Yield the range within which managed scaling may resize any group or fleet."""
-    policy = record.properties.get("ManagedScalingPolicy")
-    limits = policy.get("ComputeLimits") if isinstance(policy, Mapping) else None
+    limits = get_path(record.properties, "ManagedScalingPolicy.ComputeLimits")
     if isinstance(limits, Mapping):
         yield 0, limits.get("MaximumCapacityUnits")
 
@@ -106,8 +106,9 @@ _SCALED: Final = Prop(autoscaled_by=_get_managed_scaling_range, evidence="PutMan
 
 
 def _shortens_idle_timeout(desired: Any, live: Any) -> bool:
-    idle = [side.get("IdleTimeout") if isinstance(side, Mapping) else None for side in (desired, live)]
-    return idle[0] is not None and decreases(*idle)
+    desired_timeout = mapping_or_empty(desired).get("IdleTimeout")
+    live_timeout = mapping_or_empty(live).get("IdleTimeout")
+    return desired_timeout is not None and decreases(desired_timeout, live_timeout)
 
 
 _BY_ID: Final = {"ClusterId": "{id}"}

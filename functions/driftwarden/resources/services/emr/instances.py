@@ -44,22 +44,32 @@ def uses_fleets(context: ResourceRead) -> bool:
 
 def convert_configuration(configuration: Mapping[str, Any]) -> dict[str, Any]:
     """Rename `Properties` to CloudFormation's `ConfigurationProperties`, recursively."""
-    inner = [convert_configuration(item) for item in configuration.get("Configurations") or ()]
-    result: dict[str, Any] = pick("Classification", ConfigurationProperties=("Properties", non_empty()))(
-        configuration
-    )
-    return result | ({"Configurations": inner} if inner else {})
+    convert = pick("Classification", ConfigurationProperties=("Properties", non_empty()))
+    result: dict[str, Any] = convert(configuration)
+    if nested := configuration.get("Configurations"):
+        result["Configurations"] = [convert_configuration(item) for item in nested]
+    return result
 
 
 def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mapping[str, Any], Any], Any]:
     """Build a reader that returns the converted field, or None if it is empty."""
-    return lambda response, _: convert(response[field]) if response.get(field) else None
+
+    def read(response: Mapping[str, Any], _declared: Any) -> Any:
+        if not response.get(field):
+            return None
+        return convert(response[field])
+
+    return read
 
 
 def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
     """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
     volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
-    kinds = [volume for number, volume in enumerate(volumes) if volume and volume not in volumes[:number]]
+    kinds = []
+    for volume in volumes:
+        if volume and volume not in kinds:
+            kinds.append(volume)
+
     fields = {
         "EbsBlockDeviceConfigs": [
             {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
@@ -83,11 +93,13 @@ _TYPE: Final = pick(
 def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping[str, Any]]) -> Any:
     """Convert a fleet's instance types, including EBS settings where declared."""
     disks = {item.get("InstanceType"): item.get("EbsConfiguration") for item in declared}
-    return [
-        _TYPE(kind) | ({"EbsConfiguration": _convert_ebs_configuration(kind, desired)} if desired else {})
-        for kind in fleet.get("InstanceTypeSpecifications") or ()
-        for desired in (disks.get(kind.get("InstanceType")),)
-    ] or None
+    configs = []
+    for specification in fleet.get("InstanceTypeSpecifications") or ():
+        config = _TYPE(specification)
+        if declared_disks := disks.get(specification.get("InstanceType")):
+            config["EbsConfiguration"] = _convert_ebs_configuration(specification, declared_disks)
+        configs.append(config)
+    return configs or None
 
 
 _UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
@@ -118,15 +130,20 @@ def _group_by_role(
         elif role == "TASK":
             name = f"Task{kind}s"
             same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
-            result.setdefault(name, []).append(
-                convert(entry) | _read_uncaptured_fields(entry, kind, next(same, {}))
-            )
+            uncaptured = _read_uncaptured_fields(entry, kind, next(same, {}))
+            result.setdefault(name, []).append(convert(entry) | uncaptured)
     return result
 
 
 def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
     """Replace the cluster id with `${emr.clusterId}`, as written in scaling policy templates."""
-    return map_leaves(response, lambda leaf: "${emr.clusterId}" if leaf == cluster else leaf)
+
+    def restore(leaf: Any) -> Any:
+        if leaf == cluster:
+            return "${emr.clusterId}"
+        return leaf
+
+    return map_leaves(response, restore)
 
 
 def _read_uncaptured_fields(
@@ -142,20 +159,15 @@ def _read_uncaptured_fields(
 def read_instances(context: ResourceRead) -> dict[str, Any]:
     """Build the `Instances` property from the cluster and its groups or fleets."""
     declared = context.get("props.Instances", {})
+    groups = _restore_cluster_placeholder(context.get("groups", []), context.id)
+    attributes = context.get("main.Ec2InstanceAttributes", {})
     return {
-        **_group_by_role(
-            _restore_cluster_placeholder(context.get("groups", []), context.id),
-            "InstanceGroup",
-            _convert_group,
-            declared,
-        ),
+        **_group_by_role(groups, "InstanceGroup", _convert_group, declared),
         **_group_by_role(context.get("fleets", []), "InstanceFleet", _FLEET, declared),
-        **_PLACEMENT(context.get("main.Ec2InstanceAttributes", {})),
+        **_PLACEMENT(attributes),
         **pick("TerminationProtected", "UnhealthyNodeReplacement")(context.get("main")),
         "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
-        "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(
-            context.get("main.Ec2InstanceAttributes", {})
-        ),
+        "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(attributes),
     }
 
 
@@ -168,16 +180,18 @@ def resize(update: ResourceUpdate) -> None:
         update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
     )
     fleets = _find_changed_sizes(
-        update, "InstanceFleet", update.get("fleets", []), **{c: c for c in CAPACITIES}
+        update, "InstanceFleet", update.get("fleets", []), **{name: name for name in CAPACITIES}
     )
     if not groups and not fleets:
         return
+
     cluster = update.fill({"ClusterId": "{id}"})
     managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
     if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
         raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
     if groups:
         update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
+
     for fleet in fleets:
         update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
 
@@ -187,17 +201,22 @@ def _find_changed_sizes(
 ) -> list[dict[str, Any]]:
     """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
     desired = update.desired["Instances"]
-    recorded = {("TASK", item.get("Name")): item for item in desired.get(f"Task{kind}s", ())}
-    recorded["CORE", None] = desired.get(f"Core{kind}", {})
+    tasks_by_name = {item.get("Name"): item for item in desired.get(f"Task{kind}s", ())}
+
     changed = []
     for entry in entries:
         role = entry[f"{kind}Type"]
-        baseline = recorded.get((role, entry.get("Name") if role == "TASK" else None), {})
-        size = {
-            n: baseline[n]
-            for n, response_field in fields.items()
-            if n in baseline and baseline[n] != entry.get(response_field, 0)
-        }
+        if role == "TASK":
+            baseline = tasks_by_name.get(entry.get("Name"), {})
+        elif role == "CORE":
+            baseline = desired.get(f"Core{kind}", {})
+        else:
+            continue
+
+        size = {}
+        for name, response_field in fields.items():
+            if name in baseline and baseline[name] != entry.get(response_field, 0):
+                size[name] = baseline[name]
         if size:
             changed.append({f"{kind}Id": entry["Id"], **size})
     return changed

@@ -29,8 +29,8 @@ from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty, refers_to
+from driftwarden.resources.spec.responses import get_list, get_path
+from driftwarden.resources.spec.siblings import refers_to
 from driftwarden.resources.spec.sources import (
     CDKD_READER,
     LIVE_REVERT,
@@ -52,7 +52,9 @@ _EVENT_BUS_TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{mai
 
 
 def _omit_empty_queue(queue: Mapping[str, Any]) -> Any:
-    return queue if queue.get("Arn") else ABSENT
+    if queue.get("Arn"):
+        return queue
+    return ABSENT
 
 
 def _owns_policy(bus: ResourceState) -> bool:
@@ -74,9 +76,11 @@ def _resolve_attached_statements(value: ControlledValue) -> Any:
 
     A captured statement that is gone is no longer expected, unless the policy is declared.
     """
-    expected, actual = (list_or_empty(get_path(side, "Statement")) for side in (value.expected, value.actual))
+    expected = get_list(value.expected, "Statement")
+    actual = get_list(value.actual, "Statement")
     if not expected or expected == actual:
         return value.expected
+
     attached = {
         other.properties.get("StatementId")
         for other in value.all_stacks.find_by_type("AWS::Events::EventBusPolicy")
@@ -85,10 +89,13 @@ def _resolve_attached_statements(value: ControlledValue) -> Any:
     if not _owns_policy(value.record):
         live_ids = {get_path(item, "Sid") for item in actual}
         expected = [item for item in expected if get_path(item, "Sid") in live_ids]
+
     own = [item for item in expected if get_path(item, "Sid") not in attached]
     foreign = [item for item in actual if get_path(item, "Sid") in attached]
     # Without an expected policy, the collection PolicyStatements checks each statement.
-    return {**value.expected, "Statement": [*own, *foreign]} if own or _owns_policy(value.record) else ABSENT
+    if own or _owns_policy(value.record):
+        return {**value.expected, "Statement": [*own, *foreign]}
+    return ABSENT
 
 
 _LIST_RULE_TARGETS = list_call("ListTargetsByRule", {"EventBusName": "{id}"}, "Targets")

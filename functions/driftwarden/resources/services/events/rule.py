@@ -60,26 +60,29 @@ def _get_bus_name(context: ResourceRead) -> str:
 
 def _get_rule_arn(context: ResourceRead) -> Any:
     """Return the ARN for tag calls. The physical id may be only the rule name."""
-    arn = context.get("main.Arn", context.id)
-    return context.id if context.id.startswith("arn:") else arn
+    if context.id.startswith("arn:"):
+        return context.id
+    return context.get("main.Arn", context.id)
 
 
 def _build_rule_arn(context: ResourceRead) -> Any:
-    return (
-        context.id
-        if context.id.startswith("arn:")
-        else context.fill(build_arn_template("events", "rule/{id}"))
-    )
+    if context.id.startswith("arn:"):
+        return context.id
+    return context.fill(build_arn_template("events", "rule/{id}"))
 
 
 def _omit_default_bus(name: str) -> Any:
-    return ABSENT if name == _DEFAULT_BUS else name
+    if name == _DEFAULT_BUS:
+        return ABSENT
+    return name
 
 
 def _normalize_bus(rule: Mapping[str, Any]) -> Any:
     """Return the bus of a rule, with the default bus by name instead of by ARN."""
     bus = rule.get("EventBusName")
-    return _DEFAULT_BUS if str(bus).endswith(f":event-bus/{_DEFAULT_BUS}") else bus
+    if str(bus).endswith(f":event-bus/{_DEFAULT_BUS}"):
+        return _DEFAULT_BUS
+    return bus
 
 
 _ecs_parameters = chain(_ecs_fields, _ecs_names)
@@ -151,8 +154,10 @@ def _translate_rule_id(rule: DeployedResource) -> str:
         return rule.id
     bus, _, name = rule.id.rpartition("|")
     bus = (bus or rule.fill("{props.EventBusName=}")).rpartition(":event-bus/")[2]
-    path = name if bus in ("", _DEFAULT_BUS) else f"{bus}/{name}"
-    return rule.fill(build_arn_template("events", "rule/")) + path
+    prefix = rule.fill(build_arn_template("events", "rule/"))
+    if bus in ("", _DEFAULT_BUS):
+        return prefix + name
+    return f"{prefix}{bus}/{name}"
 
 
 RULE = ResourceType(

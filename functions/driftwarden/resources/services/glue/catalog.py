@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
@@ -13,6 +13,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write, as_is
 
@@ -22,10 +23,10 @@ def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
 
     def build_params(context: ResourceRead) -> Any:
         catalog = context.get("props.CatalogId", "")
-        has_catalog = (
-            isinstance(catalog, str | int | float) and not isinstance(catalog, bool) and catalog != ""
-        )
-        return context.fill(fields | {"CatalogId": str(catalog)} if has_catalog else fields)
+        is_text_or_number = isinstance(catalog, str | int | float) and not isinstance(catalog, bool)
+        if is_text_or_number and catalog != "":
+            return context.fill({**fields, "CatalogId": str(catalog)})
+        return context.fill(fields)
 
     return build_params
 
@@ -82,19 +83,19 @@ _CRAWLER_STATISTIC: Final = Prop(
 
 def _is_iceberg_commit(value: ControlledValue) -> bool:
     """Match a new metadata file in the same folder, as every Iceberg commit writes one."""
-    before, after = (str(location).rpartition("/")[0] for location in (value.expected, value.actual))
+    before = str(value.expected).rpartition("/")[0]
+    after = str(value.actual).rpartition("/")[0]
     return value.declared is ABSENT and (value.expected is ABSENT or before == after)
 
 
 def _is_iceberg_annotation(value: ControlledValue) -> bool:
     """Match column parameters that differ only in the entries that Iceberg writers maintain."""
-    before, after = (
-        {key: item for key, item in side.items() if not key.startswith("iceberg.field.")}
-        if isinstance(side, Mapping)
-        else {}
-        for side in (value.expected, value.actual)
-    )
-    return before == after
+    return _drop_iceberg_fields(value.expected) == _drop_iceberg_fields(value.actual)
+
+
+def _drop_iceberg_fields(parameters: Any) -> dict[str, Any]:
+    entries = mapping_or_empty(parameters)
+    return {key: value for key, value in entries.items() if not key.startswith("iceberg.field.")}
 
 
 TABLE = ResourceType(

@@ -42,13 +42,16 @@ _COLUMNS: Final[tuple[Path, ...]] = (("StorageDescriptor", "Columns"), ("Partiti
 
 def resolve_crawled_table(value: ControlledValue) -> Any:
     """Expect the columns and undeclared metadata of a `TableInput` that a declared crawler last updated."""
-    expected, name = value.expected, get_value(value.actual, ("Parameters", "UPDATED_BY_CRAWLER"))
+    expected = value.expected
+    name = get_value(value.actual, ("Parameters", "UPDATED_BY_CRAWLER"))
     if name is ABSENT or expected in (ABSENT, value.actual):
         return expected
+
     crawlers = value.all_stacks.find_by_type("AWS::Glue::Crawler")
     crawler = next((other for other in crawlers if other.physical_id == name), None)
     if crawler is None or not _can_crawl(crawler, value.record):
         return expected
+
     paths = [path for path in _METADATA if get_value(value.declared, path) is ABSENT]
     paths += [
         path
@@ -62,7 +65,8 @@ def resolve_crawled_table(value: ControlledValue) -> Any:
 
 def _can_crawl(crawler: ResourceState, table: ResourceState) -> bool:
     """Check the crawler's targets, because anyone who edits a table can also set `UPDATED_BY_CRAWLER`."""
-    database, name = (str(get_setting(table, path)).lower() for path in ("DatabaseName", "TableInput.Name"))
+    database = str(get_setting(table, "DatabaseName")).lower()
+    name = str(get_setting(table, "TableInput.Name")).lower()
     if targets := list_or_empty(get_setting(crawler, "Targets.CatalogTargets")):
         return any(
             str(target.get("DatabaseName")).lower() == database

@@ -66,8 +66,10 @@ def _build_defaulted_reader(path: str, value: Any) -> Callable[[ResourceRead], A
 
 def _choose_workers_or_capacity(model: Model, _: Properties) -> None:
     """AWS derives the capacity from the workers, but rejects a job that has both."""
-    unused = ("MaxCapacity",) if model.get("WorkerType") else ("NumberOfWorkers", "WorkerType")
-    drop_fields(model, *unused)
+    if model.get("WorkerType"):
+        drop_fields(model, "MaxCapacity")
+    else:
+        drop_fields(model, "NumberOfWorkers", "WorkerType")
     if model.get("WorkerType") or model.get("MaxCapacity"):
         drop_fields(model, "AllocatedCapacity")
 

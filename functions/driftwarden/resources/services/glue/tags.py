@@ -22,7 +22,9 @@ def _make_arn_builder(kind: str) -> Callable[[ResourceRead], str]:
 
     def make(context: ResourceRead) -> str:
         caller = context.get("caller.Arn", "")
-        partition = caller.split(":")[1] if caller.startswith("arn:") else "aws"
+        partition = "aws"
+        if caller.startswith("arn:"):
+            partition = caller.split(":")[1]
         account = context.get("caller.Account", "")
         return f"arn:{partition}:glue:{context.region}:{account}:{kind}/{get_name(context)}"
 

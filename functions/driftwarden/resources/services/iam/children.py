@@ -26,6 +26,13 @@ _GET_LOGIN = Call(
     when=lambda read: "LoginProfile" not in read.properties,
 )
 
+
+def _list_login_profiles(read: ChildRead) -> list[Child]:
+    if profile := read.fetch(_GET_LOGIN):
+        return [profile]
+    return []
+
+
 USER_CHILDREN = (
     ChildCollection(
         name="AccessKeys",
@@ -53,7 +60,7 @@ USER_CHILDREN = (
     ChildCollection(
         name="ConsoleLogin",
         calls=(_GET_LOGIN,),
-        list_children=lambda read: filter(None, [read.fetch(_GET_LOGIN)]),
+        list_children=_list_login_profiles,
         omit=("PasswordResetRequired",),
         created_by="CreateLoginProfile",
         effect="The user can now sign in to the console",

@@ -41,10 +41,11 @@ def get_sibling_policy_names(context: ResourceRead, principal_property: str) -> 
 
     `principal_property` is `Roles`, `Users` or `Groups`.
     """
-    return {
-        sibling.properties.get("PolicyName", "")
-        for sibling in context.siblings.values()
-        if sibling.resource_type == INLINE_POLICY
-        and sibling.is_deployed.is_yes
-        and context.id in (sibling.properties.get(principal_property) or ())
-    }
+    names = set()
+    for sibling in context.siblings.values():
+        if sibling.resource_type != INLINE_POLICY or not sibling.is_deployed.is_yes:
+            continue
+        principals = sibling.properties.get(principal_property) or ()
+        if context.id in principals:
+            names.add(sibling.properties.get("PolicyName", ""))
+    return names

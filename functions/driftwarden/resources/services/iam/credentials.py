@@ -18,18 +18,18 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes
 def _set_role(update: ResourceUpdate) -> None:
     """Replace the profile's single role, restoring the old one if adding the new one fails."""
     desired, live = map(list, update.get_values("Roles", []))
-    new, old = (
-        [role for role in roles if role not in excluded]
-        for roles, excluded in ((desired, live), (live, desired))
-    )
+    new = [role for role in desired if role not in live]
+    old = [role for role in live if role not in desired]
     for role in new:
         if update.call_read("GetRole", {"RoleName": role}, not_configured_codes=NOT_FOUND) is ABSENT:
             raise UpdateFailed(f"the expected role {role} does not exist any more")
+
     profile = {"InstanceProfileName": update.id}
     for role in old:
         update.call(
             "RemoveRoleFromInstanceProfile", {**profile, "RoleName": role}, already_applied_codes=NOT_FOUND
         )
+
     try:
         for role in new:
             update.call("AddRoleToInstanceProfile", {**profile, "RoleName": role})

@@ -38,26 +38,29 @@ _KINDS: Final = ("Role", "Group", "User")
 
 def _read_policy(context: ResourceRead) -> dict[str, Any]:
     """Read an inline policy from every declared role, group and user. Principals without it are omitted."""
-    template, name = context.properties, context.id.split(":", 1)[0]
-    copies = {
-        (kind, principal): _fetch_document(
-            context, f"Get{kind}Policy", {f"{kind}Name": principal, "PolicyName": name}
-        )
-        for kind in _KINDS
-        for principal in template.get(f"{kind}s") or ()
-    }
+    template = context.properties
+    name = context.id.split(":", 1)[0]
+    copies = {}
+    for kind in _KINDS:
+        for principal in template.get(f"{kind}s") or ():
+            request = {f"{kind}Name": principal, "PolicyName": name}
+            copies[kind, principal] = _fetch_document(context, f"Get{kind}Policy", request)
+
     if not copies:
         raise NotAddressableError(
             f"the declaration of {context.record.logical_id} names no principal that has the policy"
         )
+
     documents = {key: document for key, document in copies.items() if document is not ABSENT}
     if not documents:
         raise ResourceDeletedError
-    principals = {
-        f"{kind}s": [principal for principal in template[f"{kind}s"] or () if (kind, principal) in documents]
-        for kind in _KINDS
-        if f"{kind}s" in template
-    }
+
+    principals = {}
+    for kind in _KINDS:
+        if f"{kind}s" in template:
+            declared = template[f"{kind}s"] or ()
+            principals[f"{kind}s"] = [principal for principal in declared if (kind, principal) in documents]
+
     by_target = {format_target(*key): document for key, document in documents.items()}
     return {
         "PolicyName": name,
@@ -68,16 +71,20 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
 
 def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, str]) -> Any:
     response = context.call(operation, params, not_configured_codes=NOT_FOUND)
-    if response is not ABSENT and not response.get("PolicyDocument"):
+    if response is ABSENT:
+        return ABSENT
+    if not response.get("PolicyDocument"):
         raise EmptyResponseError(f"iam:{operation}", "PolicyDocument")
-    return response if response is ABSENT else response["PolicyDocument"]
+    return response["PolicyDocument"]
 
 
 def _put_documents(update: ResourceUpdate) -> None:
     """Write the policy to each principal whose copy differs."""
-    desired, name = update.desired.get("PolicyDocument"), update.id.split(":", 1)[0]
+    desired = update.desired.get("PolicyDocument")
+    name = update.id.split(":", 1)[0]
     if not desired:
         raise UpdateFailed(f"the expected values have no document for the inline policy {name}")
+
     for kind in _KINDS:
         principals, live_principals = update.get_values(f"{kind}s", [])
         for principal in principals:
@@ -116,14 +123,15 @@ POLICY = ResourceType(
     recreation=Recreation((_DOCUMENTS,)),
 )
 
-GROUP_POLICY, ROLE_POLICY, USER_POLICY = (
-    ResourceType(
-        name=f"AWS::IAM::{kind}Policy",
-        service="iam",
-        recreation=Recreation((Write(f"Put{kind}Policy"),)),
-    )
-    for kind in ("Group", "Role", "User")
-)
+
+def _build_principal_policy_type(kind: str) -> ResourceType:
+    recreation = Recreation((Write(f"Put{kind}Policy"),))
+    return ResourceType(name=f"AWS::IAM::{kind}Policy", service="iam", recreation=recreation)
+
+
+GROUP_POLICY = _build_principal_policy_type("Group")
+ROLE_POLICY = _build_principal_policy_type("Role")
+USER_POLICY = _build_principal_policy_type("User")
 
 _MAX_VERSIONS: Final = 5
 """Maximum number of versions of a managed policy (IAM quotas)."""
@@ -137,6 +145,7 @@ def _set_document(update: ResourceUpdate) -> None:
         oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
         update.warnings.append(f"PolicyDocument: version {oldest['VersionId']} is deleted to make room")
         update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
+
     document = json_document.write(update.desired["PolicyDocument"])
     update.call(
         "CreatePolicyVersion", {"PolicyArn": update.id, "PolicyDocument": document, "SetAsDefault": True}
@@ -154,7 +163,9 @@ _ATTACHED_ELSEWHERE: Final = RevertWarning(
 )
 
 _DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)
-_ROLES, _GROUPS, _USERS = (_build_attach_write(kind) for kind in _KINDS)
+_ROLES = _build_attach_write("Role")
+_GROUPS = _build_attach_write("Group")
+_USERS = _build_attach_write("User")
 _TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
 

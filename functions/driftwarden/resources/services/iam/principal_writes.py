@@ -44,20 +44,21 @@ def build_user_groups_write() -> ListWrite:
 
 def build_inline_policies_write(kind: str) -> CustomWrite:
     """Build the write for the inline policies of a `Role`, `User` or `Group`."""
-    put, delete = f"Put{kind}Policy", f"Delete{kind}Policy"
+    put = f"Put{kind}Policy"
+    delete = f"Delete{kind}Policy"
 
-    def diff(update: ResourceUpdate) -> list[list[Any]]:
-        """Return the changed and the extra policies, except those owned by an AWS::IAM::Policy."""
+    def drop_sibling_policies(update: ResourceUpdate, policies: list[Any]) -> list[Any]:
+        """Leave out the policies that an AWS::IAM::Policy owns."""
         sibling_owned = get_sibling_policy_names(update.read_context, f"{kind}s")
-        return [
-            [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
-            for policies in update.diff_entries("Policies", "PolicyName")
-        ]
+        return [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
 
     def put_changed(update: ResourceUpdate) -> None:
+        changed, _ = update.diff_entries("Policies", "PolicyName")
+        changed = drop_sibling_policies(update, changed)
+
         # Deleted policies are first, because an edited one may have taken over their statements.
         live = [policy["PolicyName"] for policy in update.live.get("Policies") or ()]
-        for policy in sorted(diff(update)[0], key=lambda policy: policy["PolicyName"] in live):
+        for policy in sorted(changed, key=lambda policy: policy["PolicyName"] in live):
             if not policy.get("PolicyDocument"):
                 raise UpdateFailed(
                     f"the expected values have no document for the inline policy {policy['PolicyName']}"
@@ -66,7 +67,8 @@ def build_inline_policies_write(kind: str) -> CustomWrite:
             update.call(put, {**name, "PolicyDocument": json_document.write(policy["PolicyDocument"])})
 
     def delete_extra(update: ResourceUpdate) -> None:
-        for policy in diff(update)[1]:
+        _, extra = update.diff_entries("Policies", "PolicyName")
+        for policy in drop_sibling_policies(update, extra):
             name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
             update.call(delete, name, already_applied_codes=NOT_FOUND)
 

@@ -41,10 +41,10 @@ def _build_inline_policies_reader(
         names = context.get("inline")
         if names is ABSENT:
             return ABSENT
+
+        own_names = set(names) - get_sibling_policy_names(context, siblings)
         found = []
-        for name in _sort_in_template_order(
-            set(names) - get_sibling_policy_names(context, siblings), context
-        ):
+        for name in _sort_in_template_order(own_names, context):
             response = context.call(
                 operation, {principal: context.id, "PolicyName": name}, not_configured_codes=NOT_FOUND
             )
@@ -158,7 +158,9 @@ def _build_boundary_prop(kind: str, put: Write) -> Prop:
 def _preserve_description(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Resend the live description, which UpdateRole may clear if omitted."""
     description = update.get("Description")
-    return request if description is ABSENT else {**request, "Description": description}
+    if description is ABSENT:
+        return request
+    return {**request, "Description": description}
 
 
 # UpdateRoleDescription clears the description when given an empty one, as Terraform's provider relies on.
@@ -232,7 +234,9 @@ _DELETED_LOGIN: Final = "no password"
 def _read_user_tags(context: ResourceRead) -> Any:
     """Return the tags from GetUser, falling back to ListUserTags."""
     found = context.get("Tags", context.get("tags"))
-    return ABSENT if found is ABSENT else tag_list(found)
+    if found is ABSENT:
+        return ABSENT
+    return tag_list(found)
 
 
 def _read_login_profile(context: ResourceRead) -> Any:
@@ -243,7 +247,9 @@ def _read_login_profile(context: ResourceRead) -> Any:
     found = context.get("login")
     if found is not ABSENT:
         return pick("PasswordResetRequired")(found)
-    return _DELETED_LOGIN if stack_expects("LoginProfile")(context) else ABSENT
+    if stack_expects("LoginProfile")(context):
+        return _DELETED_LOGIN
+    return ABSENT
 
 
 USER = ParentType(

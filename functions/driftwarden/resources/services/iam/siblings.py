@@ -37,6 +37,7 @@ def find_sibling_inline_policies(record: ResourceState, stack: SiblingLookup) ->
             yield MatchByField(
                 "PolicyName", sibling.properties.get("PolicyName", sibling.physical_id.split(":")[0]), sibling
             )
+
     for call in find_sdk_calls(stack, f"Put{kind}Policy"):
         if _names_principal(call.request, record):
             # Nothing else compares a custom resource's document, so the name is not enough.

@@ -49,7 +49,10 @@ def _get_qualifier(child: Child) -> str:
 
 def _build_qualified_request(read: ResourceRead) -> dict[str, str]:
     qualifier = _get_qualifier(read.get("child"))
-    return {"FunctionName": read.get("name")} | ({} if qualifier == _LATEST else {"Qualifier": qualifier})
+    request = {"FunctionName": read.get("name")}
+    if qualifier != _LATEST:
+        request["Qualifier"] = qualifier
+    return request
 
 
 def _list_permissions(read: ChildRead) -> Iterator[Child]:
@@ -64,21 +67,24 @@ def _list_permissions(read: ChildRead) -> Iterator[Child]:
 
 
 def _format_permission(qualifier: str, statement_id: str) -> str:
-    return statement_id if qualifier == _LATEST else f"{qualifier}:{statement_id}"
+    if qualifier == _LATEST:
+        return statement_id
+    return f"{qualifier}:{statement_id}"
 
 
 def _get_declared_permission(record: ResourceState) -> list[str]:
     function = record.properties.get("FunctionName")
-    qualifier = str(function) if has_unknown(function) else _parse_qualifier(function)
+    if has_unknown(function):
+        qualifier = str(function)
+    else:
+        qualifier = _parse_qualifier(function)
     return [_format_permission(qualifier, record.physical_id.rpartition("|")[2])]
 
 
 def _get_declared_qualifier(record: ResourceState) -> list[str]:
-    return [
-        str(
-            record.properties.get("Qualifier") or _parse_qualifier(record.properties.get("TargetFunctionArn"))
-        )
-    ]
+    if qualifier := record.properties.get("Qualifier"):
+        return [str(qualifier)]
+    return [_parse_qualifier(record.properties.get("TargetFunctionArn"))]
 
 
 def _list_mappings(read: ChildRead) -> Iterable[Child]:

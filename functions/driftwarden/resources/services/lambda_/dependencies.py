@@ -6,8 +6,7 @@ from typing import Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.dependencies import Dependency, only_with
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
 FUNCTION_DEPENDENCIES: Final = (
@@ -41,7 +40,7 @@ _WEIGHTS: Final = "RoutingConfig.AdditionalVersionWeights"
 
 
 def _routes_to_own_version(alias: Properties) -> bool:
-    weights = list_or_empty(get_path(alias, _WEIGHTS))
+    weights = get_list(alias, _WEIGHTS)
     return any(str(weight.get("FunctionVersion")) == str(alias.get("FunctionVersion")) for weight in weights)
 
 

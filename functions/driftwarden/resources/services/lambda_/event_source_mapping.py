@@ -26,6 +26,7 @@ from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, Resource
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
+_SERVICE_IN_ARN: Final = 2
 _BATCH_SOURCES: Final = frozenset({"sqs", "kinesis", "dynamodb"})
 _SECURED_SOURCES: Final = frozenset({"kafka", "mq", "documentdb"})
 _KAFKA_BLOCKS: Final = (
@@ -42,21 +43,35 @@ def _get_source_kind(context: ResourceRead) -> str:
         return "kafka"
     if context.get("main.DocumentDBEventSourceConfig") is not ABSENT:
         return "documentdb"
+
     segments = str(context.get("main.EventSourceArn", "")).split(":")
-    service = segments[2] if len(segments) > 2 else ""  # noqa: PLR2004
-    return "documentdb" if service == "rds" else service
+    if len(segments) <= _SERVICE_IN_ARN:
+        return ""
+
+    service = segments[_SERVICE_IN_ARN]
+    if service == "rds":
+        return "documentdb"
+    return service
 
 
 def _build_list_reader(name: str, kinds: frozenset[str]) -> Callable[[ResourceRead], Any]:
     """Build a reader for a list that defaults to empty for the given source kinds."""
-    return lambda context: context.get(f"main.{name}", [] if _get_source_kind(context) in kinds else ABSENT)
+
+    def read(context: ResourceRead) -> Any:
+        if _get_source_kind(context) in kinds:
+            return context.get(f"main.{name}", [])
+        return context.get(f"main.{name}")
+
+    return read
 
 
 def _read_function_name(context: ResourceRead) -> Any:
     """Return the function's name if the template uses the name, otherwise its ARN."""
     arn = context.get("main.FunctionArn")
     name = context.get("props.FunctionName")
-    return name if arn is not ABSENT and name == arn.rsplit(":", 1)[-1] else arn
+    if arn is not ABSENT and name == arn.rsplit(":", 1)[-1]:
+        return name
+    return arn
 
 
 _SELF_MANAGED: Final = convert_fields(
@@ -75,11 +90,14 @@ def _is_update_complete(update: ResourceUpdate) -> bool:
 
 
 def _lowers_limit(desired: Any, live: Any) -> bool:
-    """Check whether the desired limit is lower. -1 or no value means unlimited."""
-    desired_limit, live_limit = (
-        float("inf") if n in (-1, None, ABSENT) else float(n) for n in (desired, live)
-    )
-    return desired_limit < live_limit
+    return _parse_limit(desired) < _parse_limit(live)
+
+
+def _parse_limit(limit: Any) -> float:
+    """Return a limit as a number. -1 or no value means unlimited."""
+    if limit in (-1, None, ABSENT):
+        return float("inf")
+    return float(limit)
 
 
 def _serialize_destination(config: Any) -> Any:

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, LAYER_CHILDREN
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
 from driftwarden.resources.spec.children import ParentType
@@ -30,7 +30,7 @@ from driftwarden.resources.spec.iam_actions import (
 )
 from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.responses import EmptyResponseError
+from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
     RECORDED,
@@ -57,9 +57,8 @@ def _extract_configuration(response: Any, _: ResourceRead) -> Any:
 
 def _extract_scaling(response: Any, _: ResourceRead) -> Any:
     """Lambda returns the requested settings only until it has applied them (cdkd's reader)."""
-    return response.get("RequestedFunctionScalingConfig") or response.get(
-        "AppliedFunctionScalingConfig", ABSENT
-    )
+    requested = response.get("RequestedFunctionScalingConfig")
+    return requested or response.get("AppliedFunctionScalingConfig", ABSENT)
 
 
 def _is_zip_package(context: ResourceRead) -> bool:
@@ -70,7 +69,9 @@ def _is_zip_package(context: ResourceRead) -> bool:
 def _convert_environment(environment: Any) -> dict[str, Any]:
     """Return the variables, or UNKNOWN if Lambda could not decrypt them for the caller."""
     variables = environment.get("Variables", {})
-    return {"Variables": UNKNOWN if environment.get("Error") and not variables else variables}
+    if environment.get("Error") and not variables:
+        return {"Variables": UNKNOWN}
+    return {"Variables": variables}
 
 
 def _convert_logging(config: Any) -> Any:
@@ -78,7 +79,9 @@ def _convert_logging(config: Any) -> Any:
 
 
 def _convert_runtime_management(config: Any) -> Any:
-    return pick("UpdateRuntimeOn", "RuntimeVersionArn")(config) if config.get("UpdateRuntimeOn") else ABSENT
+    if not config.get("UpdateRuntimeOn"):
+        return ABSENT
+    return pick("UpdateRuntimeOn", "RuntimeVersionArn")(config)
 
 
 _FUNCTION: Final = {"FunctionName": "{id}"}
@@ -95,6 +98,12 @@ def _is_update_complete(update: ResourceUpdate) -> bool:
 
 def _stops_or_starts(desired: Any, live: Any) -> bool:
     return bool(desired == 0) != bool(live == 0)
+
+
+def _get_initial_log_group(live: Properties) -> Any:
+    if "FunctionName" not in live:
+        return UNKNOWN
+    return f"/aws/lambda/{live['FunctionName']}"
 
 
 _FUNCTION_CONFIGURATION = Write("UpdateFunctionConfiguration", _FUNCTION, wait_until=_is_update_complete)
@@ -248,9 +257,7 @@ FUNCTION = ParentType(
             _convert_logging, write=_FUNCTION_CONFIGURATION, serialize=as_is, unset={"LogFormat": "Text"}
         ),
         "LoggingConfig.LogGroup": Prop(
-            initial_value=lambda live: (
-                f"/aws/lambda/{live['FunctionName']}" if "FunctionName" in live else UNKNOWN
-            ),
+            initial_value=_get_initial_log_group,
             evidence="LoggingConfig reference",
         ),
         "MemorySize": Prop(
@@ -344,6 +351,12 @@ FUNCTION = ParentType(
     ),
 )
 
+
+def _read_layer_name(context: ResourceRead) -> Any:
+    """Return the name in `arn:aws:lambda:REGION:ACCOUNT:layer:NAME:VERSION`, or ABSENT."""
+    return get_path(context.id.split(":"), "6")
+
+
 LAYER_VERSION = ParentType(
     name="AWS::Lambda::LayerVersion",
     not_found_codes=_NOT_FOUND,
@@ -353,7 +366,7 @@ LAYER_VERSION = ParentType(
         "CompatibleArchitectures": Prop(non_empty()),
         "CompatibleRuntimes": Prop(non_empty()),
         "Description": Prop(non_empty()),
-        "LayerName": Prop(read=lambda context: (context.id.split(":") + [ABSENT] * 7)[6]),
+        "LayerName": Prop(read=_read_layer_name),
         "LicenseInfo": Prop(non_empty()),
     },
 )

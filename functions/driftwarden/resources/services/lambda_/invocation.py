@@ -14,8 +14,8 @@ from driftwarden.resources.spec.controllers import ControlledValue, accept_if, g
 from driftwarden.resources.spec.converters import pick_with_defaults
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.responses import EmptyResponseError, get_path
-from driftwarden.resources.spec.siblings import list_or_empty, refers_to
+from driftwarden.resources.spec.responses import EmptyResponseError, get_list, get_path
+from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
 from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -30,7 +30,10 @@ def _find_statement(response: Any, context: ResourceRead) -> Any:
         statements = json.loads(response.get("Policy") or "")["Statement"]
     except (KeyError, TypeError, ValueError) as error:
         raise EmptyResponseError("lambda:GetPolicy", "a policy document") from error
-    return next((s for s in statements if s.get("Sid") == _get_statement_id(context)), ABSENT)
+    for statement in statements:
+        if statement.get("Sid") == _get_statement_id(context):
+            return statement
+    return ABSENT
 
 
 def _get_statement_id(context: ResourceRead) -> str:
@@ -39,15 +42,25 @@ def _get_statement_id(context: ResourceRead) -> str:
 
 def _get_first(value: Any) -> Any:
     if isinstance(value, list):
-        return value[0] if value else ABSENT
+        if not value:
+            return ABSENT
+        return value[0]
     return value
 
 
 def _convert_principal(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
-    kind = next((k for k in ("Service", "AWS", "Federated") if value.get(k)), "")
-    return _get_first(value.get(kind, ABSENT))
+    for kind in ("Service", "AWS", "Federated"):
+        if value.get(kind):
+            return _get_first(value[kind])
+    return ABSENT
+
+
+def _convert_url_condition(value: Any) -> Any:
+    if _get_first(value) == "true":
+        return True
+    return ABSENT
 
 
 def _read_source_arn(context: ResourceRead) -> Any:
@@ -70,7 +83,7 @@ PERMISSION = ResourceType(
             _get_first, response_path="Condition.StringEquals.lambda:FunctionUrlAuthType"
         ),
         "InvokedViaFunctionUrl": Prop(
-            lambda value: True if _get_first(value) == "true" else ABSENT,
+            _convert_url_condition,
             response_path="Condition.Bool.lambda:InvokedViaFunctionUrl",
         ),
         "Principal": Prop(_convert_principal),
@@ -102,7 +115,9 @@ def _build_url_request(context: ResourceRead) -> dict[str, Any]:
 def _parse_alias(arn: str) -> Any:
     """Return the last segment of a qualified ARN, or ABSENT for an unqualified one."""
     segments = arn.split(":")
-    return segments[_UNQUALIFIED_SEGMENTS] if len(segments) > _UNQUALIFIED_SEGMENTS else ABSENT
+    if len(segments) > _UNQUALIFIED_SEGMENTS:
+        return segments[_UNQUALIFIED_SEGMENTS]
+    return ABSENT
 
 
 def _serialize_cors(value: Mapping[str, Any]) -> dict[str, Any]:
@@ -140,17 +155,25 @@ _LATEST: Final = "$LATEST"
 
 
 def _get_qualifier(context: ResourceRead) -> str:
-    return context.parts[1] if len(context.parts) > 1 else _LATEST
+    if len(context.parts) > 1:
+        return context.parts[1]
+    return _LATEST
 
 
 def _build_invoke_config_request(context: ResourceRead) -> dict[str, str]:
-    function, qualifier = context.parts[0], _get_qualifier(context)
-    return {"FunctionName": function} | ({} if qualifier == _LATEST else {"Qualifier": qualifier})
+    function = context.parts[0]
+    qualifier = _get_qualifier(context)
+    if qualifier == _LATEST:
+        return {"FunctionName": function}
+    return {"FunctionName": function, "Qualifier": qualifier}
 
 
 def _convert_destinations(config: Any) -> Any:
-    kept = {k: {"Destination": v["Destination"]} for k, v in config.items() if v and v.get("Destination")}
-    return kept or ABSENT
+    destinations = {}
+    for outcome, settings in config.items():
+        if settings and settings.get("Destination"):
+            destinations[outcome] = {"Destination": settings["Destination"]}
+    return destinations or ABSENT
 
 
 _FUNCTION_EVENT_INVOKE_CONFIG = Write(
@@ -185,11 +208,14 @@ def _resolve_canary_weight(value: ControlledValue) -> Any:
 
     A deployment gives the new version a growing weight, then points the alias at it and removes the weight.
     """
-    weights = list_or_empty(get_path(value.actual, "AdditionalVersionWeights"))
+    weights = get_list(value.actual, "AdditionalVersionWeights")
     deployed = get_setting(value.record, "FunctionVersion")
-    is_shift = len(weights) <= 1 and all(_is_newer(get_path(w, "FunctionVersion"), deployed) for w in weights)
+    versions = [get_path(weight, "FunctionVersion") for weight in weights]
+    is_shift = len(versions) <= 1 and all(_is_newer(version, deployed) for version in versions)
     is_controlled = is_shift and value.declared is ABSENT and _has_deployment_group(value)
-    return value.actual if is_controlled else value.expected
+    if is_controlled:
+        return value.actual
+    return value.expected
 
 
 def _is_newer(version: Any, other: Any) -> bool:
@@ -201,19 +227,20 @@ def _has_deployment_group(value: ControlledValue) -> bool:
 
     A group does not name its alias, so the alias must depend on one, or there must be one per alias.
     """
-    applications = [
-        application
-        for application in value.stack.find_by_type("AWS::CodeDeploy::Application")
-        if application.properties.get("ComputePlatform") == "Lambda"
-    ]
-    groups = {
-        group.logical_id
-        for group in value.stack.find_by_type("AWS::CodeDeploy::DeploymentGroup")
-        if str(group.properties.get("DeploymentConfigName")).startswith("CodeDeployDefault.Lambda")
-        or any(refers_to(group.properties.get("ApplicationName"), a, "ApplicationName") for a in applications)
-    }
+    all_groups = value.stack.find_by_type("AWS::CodeDeploy::DeploymentGroup")
+    groups = {group.logical_id for group in all_groups if _deploys_functions(group, value.stack)}
     aliases = {alias.logical_id for alias in (value.record, *value.stack.find_by_type("AWS::Lambda::Alias"))}
     return len(groups) >= len(aliases) or not groups.isdisjoint(value.record.dependencies)
+
+
+def _deploys_functions(group: ResourceState, stack: SiblingLookup) -> bool:
+    if str(group.properties.get("DeploymentConfigName")).startswith("CodeDeployDefault.Lambda"):
+        return True
+    for application in stack.find_by_type("AWS::CodeDeploy::Application"):
+        is_lambda = application.properties.get("ComputePlatform") == "Lambda"
+        if is_lambda and refers_to(group.properties.get("ApplicationName"), application, "ApplicationName"):
+            return True
+    return False
 
 
 def _is_alias(record: ResourceState, resource: str) -> bool:
@@ -232,7 +259,9 @@ def _resolve_scaled_to_zero(value: ControlledValue) -> Any:
     if value.actual is not ABSENT or value.expected is ABSENT:
         return value.expected
     ranges = _find_scaling_ranges(value.record, value.all_stacks)
-    return ABSENT if any(str(low) == "0" for low, *_ in ranges) else value.expected
+    if any(str(low) == "0" for low, *_ in ranges):
+        return ABSENT
+    return value.expected
 
 
 ALIAS = ResourceType(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec import tagging_api
@@ -31,7 +31,14 @@ ROLES: Final = Prop(
 )
 """Associated IAM roles, without their association status."""
 
-MANAGED_PASSWORD: Final = Prop(lambda secret: True if secret else ABSENT, response_path="MasterUserSecret")
+
+def _convert_managed_secret(secret: Any) -> Any:
+    if secret:
+        return True
+    return ABSENT
+
+
+MANAGED_PASSWORD: Final = Prop(_convert_managed_secret, response_path="MasterUserSecret")
 """True if the response includes a Secrets Manager secret for the master password."""
 
 RESTORE_INPUTS: Final = (

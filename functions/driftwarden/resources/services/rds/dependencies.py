@@ -22,9 +22,10 @@ _ADVANCED_RETENTION_DAYS: Final = 465
 
 
 def _has_provisioned_iops(database: Properties) -> bool:
-    threshold = _GP3_THRESHOLDS.get(str(database.get("Engine")).partition("-")[0], _GP3_THRESHOLD)
-    is_large = get_number(database, "AllocatedStorage", 0) >= threshold
-    return database.get("StorageType") in ("io1", "io2", *(["gp3"] if is_large else []))
+    if database.get("StorageType") != "gp3":
+        return database.get("StorageType") in ("io1", "io2")
+    engine = str(database.get("Engine")).partition("-")[0]
+    return get_number(database, "AllocatedStorage", 0) >= _GP3_THRESHOLDS.get(engine, _GP3_THRESHOLD)
 
 
 def add_required_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
@@ -39,18 +40,28 @@ def add_required_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict
         request = {
             name: value for name, value in request.items() if name not in ("Iops", "StorageThroughput")
         }
+
     if _INSIGHTS_FIELDS & request.keys():
         is_enabled = desired.get("EnablePerformanceInsights", desired.get("PerformanceInsightsEnabled"))
-        retention = {_RETENTION: desired[_RETENTION]} if is_enabled and _RETENTION in desired else {}
-        request = {"EnablePerformanceInsights": bool(is_enabled), **retention, **request}
+        insights = {"EnablePerformanceInsights": bool(is_enabled)}
+        if is_enabled and _RETENTION in desired:
+            insights[_RETENTION] = desired[_RETENTION]
+        request = insights | request
+
     if {"MonitoringInterval", "MonitoringRoleArn"} & request.keys():
-        interval, role = get_number(desired, "MonitoringInterval", 0), desired.get("MonitoringRoleArn")
+        interval = get_number(desired, "MonitoringInterval", 0)
+        role = desired.get("MonitoringRoleArn")
         request = {name: value for name, value in request.items() if name != "MonitoringRoleArn"}
-        request |= {
-            "MonitoringInterval": interval,
-            **({"MonitoringRoleArn": role} if interval and role else {}),
-        }
+        request["MonitoringInterval"] = interval
+        if interval and role:
+            request["MonitoringRoleArn"] = role
     return request
+
+
+def _lacks_advanced_retention(database: Properties) -> bool:
+    if database.get("DatabaseInsightsMode") != "advanced":
+        return False
+    return get_number(database, _RETENTION, 0) < _ADVANCED_RETENTION_DAYS
 
 
 def _build_monitoring_dependencies(flag: str, key: str) -> tuple[Dependency, ...]:
@@ -66,10 +77,7 @@ def _build_monitoring_dependencies(flag: str, key: str) -> tuple[Dependency, ...
         Dependency(
             ("DatabaseInsightsMode",),
             on=(flag, _RETENTION),
-            when=lambda database: (
-                database.get("DatabaseInsightsMode") == "advanced"
-                and get_number(database, _RETENTION, 0) < _ADVANCED_RETENTION_DAYS
-            ),
+            when=_lacks_advanced_retention,
             reason=f"advanced requires Performance Insights data for {_ADVANCED_RETENTION_DAYS} days",
             value="standard",
             evidence="CreateDBCluster reference",

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.resources.services.rds import common, maintenance, modify
 from driftwarden.resources.services.rds.dependencies import INSTANCE_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
@@ -60,7 +60,10 @@ def _check_not_cluster_managed(update: ResourceUpdate) -> None:
 
 
 def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
-    return next((copy["DBInstanceAutomatedBackupsArn"].split(":")[3] for copy in copies), ABSENT)
+    if not copies:
+        return ABSENT
+    arn = copies[0]["DBInstanceAutomatedBackupsArn"]
+    return arn.split(":")[3]
 
 
 _MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
@@ -82,6 +85,19 @@ def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> I
     declared = number(record.baseline.get("AllocatedStorage"))
     if declared is not ABSENT:
         yield declared + max(10, declared / 10), get_setting(record, "MaxAllocatedStorage")
+
+
+def _get_initial_auto_upgrade(live: Properties) -> Any:
+    # A member of a cluster can inherit the setting.
+    if live.get("DBClusterIdentifier"):
+        return UNKNOWN
+    return True
+
+
+def _get_initial_public_access(live: Properties) -> Any:
+    if live.get("DBSubnetGroupName", "default") == "default":
+        return UNKNOWN
+    return False
 
 
 _GP3_PERFORMANCE = Prop(
@@ -108,8 +124,7 @@ _PROPERTIES: Final = {
         write=_MODIFY,
         refuse=modify.UNSET_REFUSAL,
         warn=modify.AUTO_UPGRADE_WARNING,
-        # A member of a cluster can inherit the setting.
-        initial_value=lambda live: UNKNOWN if live.get("DBClusterIdentifier") else True,
+        initial_value=_get_initial_auto_upgrade,
         inherited_from=_SOURCES,
         evidence="CreateDBInstance reference",
     ),
@@ -229,9 +244,7 @@ _PROPERTIES: Final = {
         write=_MODIFY,
         unset=False,
         warn=RevertWarning("the database gets a public address", becomes(True)),
-        initial_value=lambda live: (
-            UNKNOWN if live.get("DBSubnetGroupName", "default") == "default" else False
-        ),
+        initial_value=_get_initial_public_access,
         evidence="CreateDBInstance reference: the default follows from the subnets",
     ),
     "ReplicaMode": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),

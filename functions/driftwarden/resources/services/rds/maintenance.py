@@ -19,24 +19,19 @@ from driftwarden.resources.spec.sources import BUG_REPORT, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
 
 _CLUSTER_SETTINGS: Final = {
-    **{
-        name: name
-        for name in (
-            "AllocatedStorage",
-            "BackupRetentionPeriod",
-            "DatabaseInsightsMode",
-            "EnableCloudwatchLogsExports",
-            "EnableIAMDatabaseAuthentication",
-            "EngineLifecycleSupport",
-            "ManageMasterUserPassword",
-            "MasterUserSecret",
-            "NetworkType",
-            "Port",
-            "PreferredBackupWindow",
-            "StorageType",
-            "DeletionProtection",
-        )
-    },
+    "AllocatedStorage": "AllocatedStorage",
+    "BackupRetentionPeriod": "BackupRetentionPeriod",
+    "DatabaseInsightsMode": "DatabaseInsightsMode",
+    "DeletionProtection": "DeletionProtection",
+    "EnableCloudwatchLogsExports": "EnableCloudwatchLogsExports",
+    "EnableIAMDatabaseAuthentication": "EnableIAMDatabaseAuthentication",
+    "EngineLifecycleSupport": "EngineLifecycleSupport",
+    "ManageMasterUserPassword": "ManageMasterUserPassword",
+    "MasterUserSecret": "MasterUserSecret",
+    "NetworkType": "NetworkType",
+    "Port": "Port",
+    "PreferredBackupWindow": "PreferredBackupWindow",
+    "StorageType": "StorageType",
     "VPCSecurityGroups": "VpcSecurityGroupIds",
 }
 """Instance properties that a member can change only through its cluster, with their names on the cluster."""
@@ -54,28 +49,34 @@ _OVERRIDABLE_SETTINGS: Final = {
 
 def inherit_from_cluster(properties: Mapping[str, Prop]) -> dict[str, Prop]:
     """Add controller rules to the instance properties that a cluster member inherits."""
-    return {
-        name: replace(
-            prop,
-            controlled_by=accept_if(partial(_is_inherited, name)),
-            evidence=prop.evidence or "ModifyDBInstance reference",
-        )
-        if name in _CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS
-        else prop
-        for name, prop in properties.items()
-    }
+    result = dict(properties)
+    for name, prop in properties.items():
+        if name in _CLUSTER_SETTINGS or name in _OVERRIDABLE_SETTINGS:
+            result[name] = replace(
+                prop,
+                controlled_by=accept_if(partial(_is_inherited, name)),
+                evidence=prop.evidence or "ModifyDBInstance reference",
+            )
+    return result
+
+
+def _is_undeclared_on_member(value: ControlledValue) -> bool:
+    """Return whether the instance is a member of a cluster and does not declare the value itself."""
+    return value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
 
 
 def _is_inherited(name: str, value: ControlledValue) -> bool:
-    if value.declared is not ABSENT or "DBClusterIdentifier" not in value.record.properties:
+    if not _is_undeclared_on_member(value):
         return False
     setting = _get_cluster_setting(value, (_CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS)[name])
     if setting is ABSENT or isinstance(setting, Mapping):
         return name in _CLUSTER_SETTINGS  # An edit is reported on the cluster.
-    ours, theirs = (
-        {str(item).lower() for item in list_or_empty(side) or [side]} for side in (setting, value.actual)
-    )
-    return ours == theirs
+    return _to_lowercase_set(setting) == _to_lowercase_set(value.actual)
+
+
+def _to_lowercase_set(setting: Any) -> set[str]:
+    items = list_or_empty(setting) or [setting]
+    return {str(item).lower() for item in items}
 
 
 def _get_cluster_setting(value: ControlledValue, name: str) -> Any:
@@ -91,9 +92,7 @@ def _names_cluster(name_or_arn: Any, cluster: ResourceState) -> bool:
 
 def is_instance_upgrade(value: ControlledValue) -> bool:
     """Match an automatic engine upgrade, or the version that an instance inherits from its cluster."""
-    return (
-        value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
-    ) or is_automatic_upgrade(value)
+    return _is_undeclared_on_member(value) or is_automatic_upgrade(value)
 
 
 def is_cluster_upgrade(value: ControlledValue) -> bool:
@@ -107,18 +106,18 @@ def is_member_upgrade_setting(value: ControlledValue) -> bool:
 
 
 def _has_pinned_member(value: ControlledValue) -> bool:
-    return any(
-        str(get_setting(member, "AutoMinorVersionUpgrade")).lower() == "false"
-        for member in value.stack.find_by_type(value.record.resource_type.replace("DBCluster", "DBInstance"))
-        if _names_cluster(member.properties.get("DBClusterIdentifier"), value.record)
-    )
+    """Return whether an instance of the cluster has automatic upgrades turned off."""
+    instance_type = value.record.resource_type.replace("DBCluster", "DBInstance")
+    for instance in value.stack.find_by_type(instance_type):
+        is_member = _names_cluster(instance.properties.get("DBClusterIdentifier"), value.record)
+        if is_member and str(get_setting(instance, "AutoMinorVersionUpgrade")).lower() == "false":
+            return True
+    return False
 
 
 def is_zone_failover(value: ControlledValue) -> bool:
     """Match the zone of a Multi-AZ instance, or of a cluster member that does not pin one."""
-    return value.is_enabled("MultiAZ") or (
-        value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
-    )
+    return value.is_enabled("MultiAZ") or _is_undeclared_on_member(value)
 
 
 def is_storage_baseline(value: ControlledValue) -> bool:
@@ -128,11 +127,10 @@ def is_storage_baseline(value: ControlledValue) -> bool:
 
 
 def _list_global_clusters(value: ControlledValue) -> list[str]:
+    global_type = value.record.resource_type.replace("DBCluster", "GlobalCluster")
     return [
         other.physical_id
-        for other in value.stack.find_by_type(
-            value.record.resource_type.replace("DBCluster", "GlobalCluster")
-        )
+        for other in value.stack.find_by_type(global_type)
         if _names_cluster(other.properties.get("SourceDBClusterIdentifier"), value.record)
     ]
 
@@ -145,13 +143,19 @@ def is_declared_global_cluster(value: ControlledValue) -> bool:
 def resolve_replication_source(value: ControlledValue) -> Any:
     """Return the expected replication source. In a global cluster, a switchover may have changed it."""
     is_member = "GlobalClusterIdentifier" in value.record.properties or _list_global_clusters(value)
-    return value.actual if is_member and value.declared is ABSENT else value.expected
+    if is_member and value.declared is ABSENT:
+        return value.actual
+    return value.expected
 
 
 def _is_current_writer(value: ControlledValue) -> bool:
     """Match a source cluster in another region. AWS reports the writer, which a switchover changes."""
-    old, new = (str(arn).split(":") for arn in (value.expected, value.actual))
-    return new[5:6] == ["cluster"] and old[3:4] != new[3:4]  # Members are in different regions.
+    old = str(value.expected).split(":")
+    new = str(value.actual).split(":")
+    # An ARN is `arn:aws:rds:REGION:ACCOUNT:cluster:NAME`. A plain name has neither segment.
+    is_cluster_arn = new[5:6] == ["cluster"]
+    is_other_region = old[3:4] != new[3:4]
+    return is_cluster_arn and is_other_region
 
 
 def build_global_cluster_type(name: str) -> ResourceType:

@@ -107,11 +107,15 @@ DB_PROXY_ENDPOINT = ResourceType(
 
 def _get_target_group_name(context: ResourceRead) -> str:
     name = context.get("props.TargetGroupName")
-    return name if isinstance(name, str) else "default"
+    if isinstance(name, str):
+        return name
+    return "default"
 
 
 def _build_target_filter(kind: str) -> Callable[[Any], list[Any]]:
-    return lambda targets: pluck("RdsResourceId")([t for t in targets if t.get("Type") == kind])
+    return lambda targets: pluck("RdsResourceId")(
+        [target for target in targets if target.get("Type") == kind]
+    )
 
 
 _TARGET_GROUP_TAGS = build_tag_writes("TargetGroups.0.TargetGroupArn")

@@ -26,12 +26,14 @@ def _list_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tupl
     if kind == "DBInstance":
         yield *reboot, record.physical_id
         return
+
     user_kind, reference = _USERS[kind]
     users = find_referrers(stack, f"AWS::{service}::{user_kind}", reference, record.physical_id)
     for user in users:
         yield from _list_commands(user, stack)
     if users:
         return
+
     if kind == "DBCluster" and "DBClusterInstanceClass" in record.properties:  # A Multi-AZ DB cluster.
         yield "rds", "reboot-db-cluster", "--db-cluster-identifier", record.physical_id
     else:

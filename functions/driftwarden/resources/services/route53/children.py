@@ -16,7 +16,7 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.types import Write
 
@@ -45,6 +45,7 @@ def _is_implicit(record: Child, read: ChildRead) -> bool:
     name = normalize_name(record["Name"])
     if record["Type"] in ("NS", "SOA"):
         return name == normalize_name(read.get("live.Name", ""))
+
     target = normalize_name(str(get_path(record, "ResourceRecords.0.Value")))
     return (
         record["Type"] == "CNAME"
@@ -62,7 +63,7 @@ def _get_declared_records(resource: ResourceState) -> list[str]:
 
 def _pair_targets(properties: Properties, record: Child) -> Iterator[tuple[list[str], list[str]]]:
     """Pair where a record points, for a record set, a group or a ChangeResourceRecordSets request."""
-    changes = list_or_empty(get_path(properties, "ChangeBatch.Changes"))
+    changes = get_list(properties, "ChangeBatch.Changes")
     candidates = list_or_empty(properties.get("RecordSets")) or [
         get_path(change, "ResourceRecordSet") for change in changes if get_path(change, "Action") != "DELETE"
     ]
@@ -89,14 +90,25 @@ def _is_amplify_record(domain: ResourceState, record: Child) -> bool:
         normalize_name(f"{get_path(setting, 'Prefix')}.{domain.properties.get('DomainName')}").lstrip(".")
         for setting in list_or_empty(domain.properties.get("SubDomainSettings"))
     }
-    target = get_path(
-        record, "ResourceRecords.0.Value" if record["Type"] == "CNAME" else "AliasTarget.DNSName"
-    )
+    if record["Type"] == "CNAME":
+        target = get_path(record, "ResourceRecords.0.Value")
+    else:
+        target = get_path(record, "AliasTarget.DNSName")
     return (
         normalize_name(record["Name"]) in names
         and "SetIdentifier" not in record
         and normalize_name(str(target)).endswith(".cloudfront.net")
     )
+
+
+def _build_record_declarations(resource_type: str, prefix: str = "") -> list[DeclaredBy]:
+    """Declare a type that names its zone by id or by name, in the properties below `prefix`."""
+    return [
+        DeclaredBy(
+            resource_type, prefix + zone, _get_declared_records, ignore_case=True, values=_pair_targets
+        )
+        for zone in ("HostedZoneId", "HostedZoneName")
+    ]
 
 
 HOSTED_ZONE_CHILDREN = (
@@ -105,22 +117,10 @@ HOSTED_ZONE_CHILDREN = (
         calls=(_LIST_RECORDS,),
         identity=identify_record,
         declared_by=(
-            *(
-                DeclaredBy(
-                    f"AWS::Route53::{kind}",
-                    prefix + zone,
-                    _get_declared_records,
-                    ignore_case=True,
-                    values=_pair_targets,
-                )
-                # A group can name its zone in each record instead.
-                for kind, prefix in (
-                    ("RecordSet", ""),
-                    ("RecordSetGroup", ""),
-                    ("RecordSetGroup", "RecordSets.0."),
-                )
-                for zone in ("HostedZoneId", "HostedZoneName")
-            ),
+            *_build_record_declarations("AWS::Route53::RecordSet"),
+            *_build_record_declarations("AWS::Route53::RecordSetGroup"),
+            # A group can name its zone in each record instead.
+            *_build_record_declarations("AWS::Route53::RecordSetGroup", "RecordSets.0."),
             DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation, is_implied=True),
             DeclaredBy("AWS::Amplify::Domain", creates=_is_amplify_record, is_implied=True),
         ),

@@ -65,9 +65,11 @@ def _find_record(context: ResourceRead, identity: _RecordSetId, set_identifier: 
     }
     if isinstance(set_identifier, str):
         request["StartRecordIdentifier"] = set_identifier
+
     records = context.call("ListResourceRecordSets", request).get("ResourceRecordSets")
     if records is None:
         raise EmptyResponseError("route53:ListResourceRecordSets", "ResourceRecordSets")
+
     for record in records:
         name_matches = normalize_name(record.get("Name", "")) == normalize_name(identity.name)
         identifier_matches = (
@@ -80,14 +82,18 @@ def _find_record(context: ResourceRead, identity: _RecordSetId, set_identifier: 
 
 def _resolve_identity(context: ResourceRead) -> _RecordSetId:
     """Parse the physical id `zone|name|type`, or use the template if the two disagree."""
-    name, kind = _get_text(context.properties, "Name"), _get_text(context.properties, "Type")
+    name = _get_text(context.properties, "Name")
+    kind = _get_text(context.properties, "Type")
     if len(context.parts) == len(_RecordSetId._fields):
         recorded = _RecordSetId(*context.parts)
-        if kind in {"", recorded.kind} and (
-            not name or normalize_name(name) == normalize_name(recorded.name)
-        ):
+        type_agrees = not kind or kind == recorded.kind
+        name_agrees = not name or normalize_name(name) == normalize_name(recorded.name)
+        if type_agrees and name_agrees:
             return recorded
-    zone = _find_zone(context, context.properties) if kind else ""
+
+    zone = ""
+    if kind:
+        zone = _find_zone(context, context.properties)
     if not zone:
         raise NotAddressableError(
             f"{context.record.logical_id} names no hosted zone and type; {CHECK_DECLARATION}"
@@ -97,22 +103,27 @@ def _resolve_identity(context: ResourceRead) -> _RecordSetId:
 
 def _get_text(declared: Properties, name: str) -> str:
     value = declared.get(name)
-    return value if isinstance(value, str) else ""
+    if isinstance(value, str):
+        return value
+    return ""
 
 
 def _find_zone(context: ResourceRead, declared: Properties) -> str:
     """Return the id of the zone that a record or group names, or "" if it names none."""
-    zone, name = _get_text(declared, "HostedZoneId"), _get_text(declared, "HostedZoneName")
+    zone = _get_text(declared, "HostedZoneId")
+    name = _get_text(declared, "HostedZoneName")
     if zone or not name:
         return zone
+
     request = {"DNSName": f"{name.rstrip('.')}.", "MaxItems": _MAX_ITEMS}
     zones = context.call("ListHostedZonesByName", request).get("HostedZones")
     if zones is None:
         raise EmptyResponseError("route53:ListHostedZonesByName", "HostedZones")
-    found = next((z for z in zones if normalize_name(z.get("Name", "")) == normalize_name(name)), None)
-    if found is None:
-        raise ResourceDeletedError
-    return strip_zone_prefix(found["Id"])
+
+    for candidate in zones:
+        if normalize_name(candidate.get("Name", "")) == normalize_name(name):
+            return strip_zone_prefix(candidate["Id"])
+    raise ResourceDeletedError
 
 
 def _encode_name(name: str) -> str:
@@ -171,7 +182,9 @@ _UPSERT = Write("ChangeResourceRecordSets", style="bare", finalize_request=_buil
 def _build_record_id(record: DeployedResource) -> str:
     """Build `zone|name|type`. Given only a `HostedZoneName`, the reader looks up the zone."""
     has_zone_id = record.fill("{props.HostedZoneId=}")
-    return record.fill("{props.HostedZoneId}|{props.Name}|{props.Type}") if has_zone_id else record.id
+    if has_zone_id:
+        return record.fill("{props.HostedZoneId}|{props.Name}|{props.Type}")
+    return record.id
 
 
 RECORD_SET = ResourceType(
@@ -228,9 +241,11 @@ def _read_group(context: ResourceRead) -> dict[str, Any]:
     declared = list_or_empty(context.properties.get("RecordSets"))
     # `properties` omits the values that are not known, such as those of NoEcho parameters.
     recorded = list_or_empty(context.record.properties.get("RecordSets"))
-    known = [[pick(*_LOCATING_FIELDS)(item).keys() for item in side] for side in (declared, recorded)]
-    if known[0] != known[1]:
+    known_fields = [pick(*_LOCATING_FIELDS)(item).keys() for item in declared]
+    all_fields = [pick(*_LOCATING_FIELDS)(item).keys() for item in recorded]
+    if known_fields != all_fields:
         raise NotAddressableError(f"the names of the records in {context.record.logical_id} are not known")
+
     found = []
     for zone, records in _group_by_zone(context, declared).items():
         for item in records:
@@ -257,6 +272,12 @@ def _upsert_records(update: ResourceUpdate) -> None:
         update.call("ChangeResourceRecordSets", _build_upserts(zone, records))
 
 
+def _get_record_key(record: Any) -> str | None:
+    if not isinstance(record, Mapping):
+        return None
+    return identify_record(record)
+
+
 _UPSERT_RECORDS = CustomWrite(_upsert_records, ("ChangeResourceRecordSets",), can_unset=False)
 
 RECORD_SET_GROUP = ResourceType(
@@ -273,7 +294,7 @@ RECORD_SET_GROUP = ResourceType(
     properties={
         "RecordSets": Prop(
             kind=ComparisonKind.SET,
-            element_key=lambda record: identify_record(record) if isinstance(record, Mapping) else None,
+            element_key=_get_record_key,
             write=_UPSERT_RECORDS,
             warn=_REROUTES,
             evidence="ListResourceRecordSets reference: sorted by name",

@@ -36,7 +36,9 @@ def _validate_zone_response(response: Any, _: ResourceRead) -> Any:
 
 def _read_vpcs(context: ResourceRead) -> Any:
     """Return the associated VPCs, or ABSENT for a public zone."""
-    return context.get("VPCs", []) if context.get("HostedZone.Config.PrivateZone", False) else ABSENT
+    if not context.get("HostedZone.Config.PrivateZone", False):
+        return ABSENT
+    return context.get("VPCs", [])
 
 
 def _is_accelerated(features: Mapping[str, Any]) -> bool:
@@ -46,7 +48,9 @@ def _is_accelerated(features: Mapping[str, Any]) -> bool:
 
 
 def _to_recovery_status(declared: Mapping[str, Any], _captured: Any) -> dict[str, str]:
-    return {"AcceleratedRecoveryStatus": "ENABLED" if _is_accelerated(declared) else "DISABLED"}
+    if _is_accelerated(declared):
+        return {"AcceleratedRecoveryStatus": "ENABLED"}
+    return {"AcceleratedRecoveryStatus": "DISABLED"}
 
 
 def _set_query_logging(update: ResourceUpdate) -> None:
@@ -55,9 +59,11 @@ def _set_query_logging(update: ResourceUpdate) -> None:
     configs = update.call_read("ListQueryLoggingConfigs", {"HostedZoneId": zone})["QueryLoggingConfigs"]
     for config in configs:
         update.call("DeleteQueryLoggingConfig", {"Id": config["Id"]})
+
     group = update.get_desired("QueryLoggingConfig.CloudWatchLogsLogGroupArn")
     if group is ABSENT:
         return
+
     try:
         update.call("CreateQueryLoggingConfig", {"HostedZoneId": zone, "CloudWatchLogsLogGroupArn": group})
     except UpdateFailed:

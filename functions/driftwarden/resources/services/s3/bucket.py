@@ -67,6 +67,15 @@ def _build_by_id_prop(convert: ConvertFunction, response_path: str, *, evidence:
     )
 
 
+def _build_notifications_prop(name: str) -> Prop:
+    return Prop(
+        owned_by=notifications.build_custom_notification_finder(name),
+        detachable=True,
+        kind=ComparisonKind.SET,
+        evidence="FilterRule reference: filters cannot overlap",
+    )
+
+
 BUCKET = ParentType(
     name="AWS::S3::Bucket",
     deploy_inputs=("BucketNamePrefix", "BucketNamespace"),
@@ -215,15 +224,9 @@ BUCKET = ParentType(
         "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(
             owned_by=notifications.find_custom_event_bridge_flag
         ),
-        **{
-            f"NotificationConfiguration.{kind}Configurations": Prop(
-                owned_by=notifications.build_custom_notification_finder(f"{kind}Configurations"),
-                detachable=True,
-                kind=ComparisonKind.SET,
-                evidence="FilterRule reference: filters cannot overlap",
-            )
-            for kind in ("Lambda", "Queue", "Topic")
-        },
+        "NotificationConfiguration.LambdaConfigurations": _build_notifications_prop("LambdaConfigurations"),
+        "NotificationConfiguration.QueueConfigurations": _build_notifications_prop("QueueConfigurations"),
+        "NotificationConfiguration.TopicConfigurations": _build_notifications_prop("TopicConfigurations"),
         "ObjectLockConfiguration": Prop(
             rules.object_lock,
             response_path="lock",

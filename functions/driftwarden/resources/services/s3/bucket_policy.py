@@ -21,11 +21,14 @@ _UNIQUE_ID: Final = re.compile(r"A[A-Z0-9]{15,}")
 
 def _read_document(context: ResourceRead) -> Any:
     document = json_document(context.get("main"))
-    statements = document.get("Statement") if isinstance(document, dict) else None
+    statements = get_path(document, "Statement")
     if isinstance(statements, dict):
         return {**document, "Statement": _restore_canonical_user(statements, context)}
     if isinstance(statements, list):
-        return {**document, "Statement": [_restore_canonical_user(s, context) for s in statements]}
+        return {
+            **document,
+            "Statement": [_restore_canonical_user(statement, context) for statement in statements],
+        }
     return document
 
 
@@ -34,6 +37,7 @@ def _restore_canonical_user(statement: Mapping[str, Any], context: ResourceRead)
     principal = get_path(statement, "Principal.AWS")
     if not isinstance(principal, str):
         return statement
+
     identity = _ORIGIN_ACCESS_IDENTITY.fullmatch(principal)
     user: Any = ABSENT
     if identity:
@@ -42,6 +46,7 @@ def _restore_canonical_user(statement: Mapping[str, Any], context: ResourceRead)
         user = _find_canonical_user_in_template(statement, context)
     if user is ABSENT:
         return statement
+
     others = {kind: value for kind, value in statement["Principal"].items() if kind != "AWS"}
     return {**statement, "Principal": {**others, "CanonicalUser": user}}
 
@@ -60,6 +65,7 @@ def _resolve_canonical_user(identity: str, context: ResourceRead) -> Any:
             return sibling.attributes["S3CanonicalUserId"]
     if identity in _CANONICAL_USERS:
         return _CANONICAL_USERS[identity]
+
     response = context.call(
         "GetCloudFrontOriginAccessIdentity",
         {"Id": identity},
@@ -73,13 +79,19 @@ def _resolve_canonical_user(identity: str, context: ResourceRead) -> Any:
 
 def _find_canonical_user_in_template(statement: Mapping[str, Any], context: ResourceRead) -> Any:
     declared = context.get("props.PolicyDocument.Statement", [])
-    users = [
-        get_path(candidate, "Principal.CanonicalUser")
-        for candidate in ([declared] if isinstance(declared, dict) else declared)
-        if all(candidate.get(part) == statement.get(part) for part in ("Effect", "Action", "Resource"))
-    ]
-    known = [user for user in users if user is not ABSENT]
-    return known[0] if len(known) == 1 else ABSENT
+    if isinstance(declared, dict):
+        declared = [declared]
+
+    users = []
+    for candidate in declared:
+        is_same = all(candidate.get(part) == statement.get(part) for part in ("Effect", "Action", "Resource"))
+        user = get_path(candidate, "Principal.CanonicalUser")
+        if is_same and user is not ABSENT:
+            users.append(user)
+
+    if len(users) != 1:
+        return ABSENT
+    return users[0]
 
 
 _BUCKET_POLICY = Write("PutBucketPolicy", {"Bucket": "{id}"})

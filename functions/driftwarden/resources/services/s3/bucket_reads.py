@@ -26,15 +26,28 @@ def build_bucket_call(
     **options: Any,
 ) -> Call:
     """Declare the read of one configuration, or of a list of them. The arguments are as in `Call`."""
+    paginate: bool | tuple[str, str] = False
+    if operation.startswith("List"):
+        paginate = _TOKENS
     return Call(
         operation,
         {"Bucket": "{id}"},
         result_path=result_path,
         result_key=result_key,
-        paginate=_TOKENS if operation.startswith("List") else False,
+        paginate=paginate,
         not_configured_codes=not_configured_codes,
         detects_deletion=False,
         **options,
+    )
+
+
+def _build_metadata_call(name: str, result_key: str) -> Call:
+    return build_bucket_call(
+        f"GetBucket{name}",
+        result_key,
+        f"GetBucket{name}Result.{name}Result",
+        ("MetadataConfigurationNotFound", *_UNSUPPORTED_CODES),
+        when=stack_expects(name),
     )
 
 
@@ -117,17 +130,6 @@ BUCKET_CALLS: Final = (
     build_bucket_call(
         "GetBucketAbac", "abac", "AbacStatus.Status", _UNSUPPORTED_CODES, when=stack_expects("AbacStatus")
     ),
-    *(
-        build_bucket_call(
-            f"GetBucket{name}",
-            result_key,
-            f"GetBucket{name}Result.{name}Result",
-            ("MetadataConfigurationNotFound", *_UNSUPPORTED_CODES),
-            when=stack_expects(name),
-        )
-        for name, result_key in (
-            ("MetadataConfiguration", "metadata"),
-            ("MetadataTableConfiguration", "metadataTable"),
-        )
-    ),
+    _build_metadata_call("MetadataConfiguration", "metadata"),
+    _build_metadata_call("MetadataTableConfiguration", "metadataTable"),
 )

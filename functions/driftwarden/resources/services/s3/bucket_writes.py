@@ -17,6 +17,8 @@ from driftwarden.resources.services.s3.notifications import TARGETS
 from driftwarden.resources.spec.converters import Converter, ConvertFunction, to_request_value
 from driftwarden.resources.spec.dependencies import excluded_by, mutually_exclusive
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_list
+from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
@@ -39,23 +41,27 @@ def _merge_unmodeled_fields(
 def _serialize_config(desired: Any, live: Any, convert: ConvertFunction) -> Any:
     """Convert a baseline value to the API format, preserving unmodeled live fields."""
     result = to_request_value(convert, desired)
-    return (
-        result
-        if live is ABSENT
-        else _merge_unmodeled_fields(result, live, to_request_value(convert, convert(live)))
-    )
+    if live is ABSENT:
+        return result
+    return _merge_unmodeled_fields(result, live, to_request_value(convert, convert(live)))
 
 
 def _serialize_rules(desired: list[Any], live: list[Any], convert: ConvertFunction) -> Iterator[Any]:
     for rule in desired:
         same = next((other for other in live if convert(other) == rule), ABSENT)
-        yield _serialize_config(rule, _find_live_rule(rule, live), convert) if same is ABSENT else same
+        if same is ABSENT:
+            yield _serialize_config(rule, _find_live_rule(rule, live), convert)
+        else:
+            yield same
 
 
 def _find_live_rule(rule: Mapping[str, Any], live: list[Any]) -> Any:
     """Return the live rule with the same id, or ABSENT."""
     name = rule.get("Id")
-    return next((other for other in live if name and name in (other.get("ID"), other.get("Id"))), ABSENT)
+    for other in live:
+        if name and name in (other.get("ID"), other.get("Id")):
+            return other
+    return ABSENT
 
 
 def _build_lifecycle_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
@@ -64,13 +70,17 @@ def _build_lifecycle_request(update: ResourceUpdate, request: dict[str, Any]) ->
     desired = update.get_desired("LifecycleConfiguration.Rules")
     if desired in (ABSENT, []):
         return {}
+
     result = list(_serialize_rules(desired, live, rules.lifecycle_rule))
     if any("Filter" in rule or "NewerNoncurrentVersions" in str(rule) for rule in result):
         # A configuration cannot mix the two forms, and a number of versions requires a Filter.
         result = [rules.move_prefix_to_filter(rule) for rule in result]
+
     size = update.get_desired("LifecycleConfiguration.TransitionDefaultMinimumObjectSize")
-    size = update.get("lifecycle.TransitionDefaultMinimumObjectSize") if size is ABSENT else size
-    request |= {} if size is ABSENT else {"TransitionDefaultMinimumObjectSize": size}
+    if size is ABSENT:
+        size = update.get("lifecycle.TransitionDefaultMinimumObjectSize")
+    if size is not ABSENT:
+        request |= {"TransitionDefaultMinimumObjectSize": size}
     return {**request, "LifecycleConfiguration": {"Rules": result}}
 
 
@@ -78,8 +88,11 @@ def _build_logging_request(update: ResourceUpdate, request: dict[str, Any]) -> d
     """Build the request, preserving target grants. An empty status disables logging."""
     desired = update.desired.get("LoggingConfiguration")
     live = update.get("logging")
-    enabled = _serialize_config(desired, live, rules.logging) if desired else None
-    status = {"LoggingEnabled": {"TargetPrefix": "", **enabled}} if enabled else {}
+    status = {}
+    if desired:
+        settings = _serialize_config(desired, live, rules.logging)
+        if settings:
+            status["LoggingEnabled"] = {"TargetPrefix": "", **settings}
     return {**request, "BucketLoggingStatus": status}
 
 
@@ -88,6 +101,7 @@ def _build_replication_request(update: ResourceUpdate, request: dict[str, Any]) 
     desired = update.desired.get("ReplicationConfiguration")
     if not desired or not desired.get("Rules"):
         return {}
+
     live = update.get("replication", {})
     result = {
         **to_request_value(rules.replication, desired),
@@ -258,9 +272,8 @@ DEPENDENCIES: Final = (
 
 def weakens_public_access_block(desired: Any, live: Any) -> bool:
     """Return whether the revert disables an active Block Public Access setting."""
-    return isinstance(live, Mapping) and any(
-        live[name] and not (desired.get(name) if isinstance(desired, Mapping) else None) for name in live
-    )
+    kept = mapping_or_empty(desired)
+    return any(is_enabled and not kept.get(name) for name, is_enabled in mapping_or_empty(live).items())
 
 
 def removes_public_access_block(desired: Any, live: Any) -> bool:
@@ -279,18 +292,16 @@ def adds_expiration(desired: Any, live: Any) -> bool:
 
 
 def _get_rules(configuration: Any) -> list[Any]:
-    found = configuration.get("Rules") if isinstance(configuration, Mapping) else None
-    return found if isinstance(found, list) else []
+    return get_list(configuration, "Rules")
 
 
 def removes_notifications(desired: Any, live: Any) -> bool:
     """Return whether a live notification is missing from the baseline."""
-    return isinstance(live, Mapping) and any(
-        entry not in (desired.get(name) or [] if isinstance(desired, Mapping) else [])
-        for name, entries in live.items()
-        if isinstance(entries, list)
-        for entry in entries
-    )
+    for name, entries in mapping_or_empty(live).items():
+        kept = mapping_or_empty(desired).get(name) or []
+        if any(entry not in kept for entry in list_or_empty(entries)):
+            return True
+    return False
 
 
 def allows_acls(desired: Any, live: Any) -> bool:

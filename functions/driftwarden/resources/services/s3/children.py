@@ -59,13 +59,20 @@ def _is_implicit_grant(grant: Child, read: ChildRead) -> bool:
 
 def _build_revoke_request(read: ResourceRead) -> dict[str, Any]:
     """Resend the other grants, because PutBucketAcl replaces the whole ACL."""
-    acl, revoked = read.call("GetBucketAcl", {"Bucket": read.id}), _identify_grant(read.get("child"))
+    acl = read.call("GetBucketAcl", {"Bucket": read.id})
+    revoked = _identify_grant(read.get("child"))
     grants = [grant for grant in acl["Grants"] if _identify_grant(grant) != revoked]
     return {"Bucket": read.id, "AccessControlPolicy": {"Owner": acl["Owner"], "Grants": grants}}
 
 
 def _is_log_delivery_policy(policy: Child, read: ChildRead) -> bool:
     return all(is_log_delivery_statement(statement, read.account) for statement in policy["Statement"])
+
+
+def _get_acl_skip_reason(properties: Properties) -> str:
+    if _get_canned_grants(properties) is None:
+        return "the grants of the declared AccessControl are unknown"
+    return ""
 
 
 BUCKET_CHILDREN = (
@@ -85,11 +92,7 @@ BUCKET_CHILDREN = (
         list_children=lambda read: list_or_empty(get_path(read.fetch(_GET_ACL), "Grants")),
         identity=_identify_grant,
         is_implicit=_is_implicit_grant,
-        skip_reason=lambda properties: (
-            "the grants of the declared AccessControl are unknown"
-            if _get_canned_grants(properties) is None
-            else ""
-        ),
+        skip_reason=_get_acl_skip_reason,
         created_by="PutBucketAcl",
         effect="An added ACL grant gives access from outside the account",
         is_public=lambda grant: _identify_grant(grant).startswith(("AllUsers:", "AuthenticatedUsers:")),

@@ -9,8 +9,7 @@ import re
 from typing import Any, Final
 
 from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.responses import get_list, get_path
 
 _PREFIX: Final = "AWSLogDelivery"
 _ACTIONS: Final = ("s3:GetBucketAcl", "s3:ListBucket", "s3:PutObject")
@@ -29,39 +28,46 @@ _DESTINATIONS: Final = {
 
 def is_log_delivery_statement(statement: Any, account: str | None) -> bool:
     """Return whether a statement does no more than let AWS deliver the logs of `account`."""
-    actions = get_path(statement, "Action")
-    return (
-        str(get_path(statement, "Sid")).startswith(_PREFIX)
-        and statement.get("Effect") == "Allow"
-        and statement.get("Principal") == {"Service": "delivery.logs.amazonaws.com"}
-        and all(action in _ACTIONS for action in list_or_empty(actions) or [actions])
-        and get_path(statement, "Condition.StringEquals.aws:SourceAccount") in (account, [account])
-    )
+    if not str(get_path(statement, "Sid")).startswith(_PREFIX):
+        return False
+    if statement.get("Effect") != "Allow":
+        return False
+    if statement.get("Principal") != {"Service": "delivery.logs.amazonaws.com"}:
+        return False
+
+    actions = get_list(statement, "Action") or [statement.get("Action")]
+    if any(action not in _ACTIONS for action in actions):
+        return False
+    return get_path(statement, "Condition.StringEquals.aws:SourceAccount") in (account, [account])
 
 
 def resolve_log_delivery(value: ControlledValue) -> Any:
     """Return the expected policy with AWS's log delivery statements, if a stack logs to the bucket."""
-    declared, expected, actual = (
-        list_or_empty(get_path(side, "Statement")) for side in (value.declared, value.expected, value.actual)
-    )
+    declared = get_list(value.declared, "Statement")
+    expected = get_list(value.expected, "Statement")
+    actual = get_list(value.actual, "Statement")
     declared_ids = [get_path(statement, "Sid") for statement in declared]
-    added = {
-        statement["Sid"]: statement
-        for statement in actual
-        if is_log_delivery_statement(statement, value.account_id)
-        and statement["Sid"] not in declared_ids
-        and statement not in expected
-    }
+
+    added = {}
+    for statement in actual:
+        if not is_log_delivery_statement(statement, value.account_id):
+            continue
+        if statement["Sid"] not in declared_ids and statement not in expected:
+            added[statement["Sid"]] = statement
     if not (expected and added and _receives_logs(value)):
         return value.expected
+
     kept = [statement for statement in expected if get_path(statement, "Sid") not in added]
-    policy_id = {"Id": value.actual["Id"]} if str(value.actual.get("Id")).startswith(_PREFIX) else {}
-    return {**policy_id, **value.expected, "Statement": [*kept, *added.values()]}
+    policy = {**value.expected, "Statement": [*kept, *added.values()]}
+    if str(value.actual.get("Id")).startswith(_PREFIX):
+        return {"Id": value.actual["Id"], **policy}
+    return policy
 
 
 def _receives_logs(value: ControlledValue) -> bool:
     bucket = value.record.properties.get("Bucket", value.record.physical_id)
-    return any(
-        bucket in re.findall(r"[\w.-]+", str(source.properties.get(_DESTINATIONS[source.resource_type])))
-        for source in value.all_stacks.find_by_type(*_DESTINATIONS)
-    )
+    for source in value.all_stacks.find_by_type(*_DESTINATIONS):
+        destination = source.properties.get(_DESTINATIONS[source.resource_type])
+        if bucket in re.findall(r"[\w.-]+", str(destination)):
+            return True
+    return False

@@ -1,4 +1,8 @@
-"""S3 bucket event notifications."""
+"""S3 bucket event notifications.
+
+The CDK does not declare notifications on the bucket. A custom resource puts them there after the bucket is
+created, so the expected notifications are the bucket's own and those of such resources.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +15,12 @@ from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.services.backup import is_bucket_selected
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import Converter, map_items, pick, to_request_value
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import (
-    MatchByField,
     OwnedElementsFinder,
     SiblingLookup,
-    list_or_empty,
+    mapping_or_empty,
     refers_to,
 )
 
@@ -26,12 +29,16 @@ _RULES: Final = map_items(pick("Name", "Value"))
 
 def _read_key_rules(value: Mapping[str, Any]) -> dict[str, Any]:
     rules = get_path(value, "Key.FilterRules")
-    return {} if rules is ABSENT else {"S3Key": {"Rules": _RULES(rules)}}
+    if rules is ABSENT:
+        return {}
+    return {"S3Key": {"Rules": _RULES(rules)}}
 
 
 def _serialize_key_rules(value: Mapping[str, Any]) -> dict[str, Any]:
     rules = get_path(value, "S3Key.Rules")
-    return {} if rules is ABSENT else {"Key": {"FilterRules": to_request_value(_RULES, rules)}}
+    if rules is ABSENT:
+        return {}
+    return {"Key": {"FilterRules": to_request_value(_RULES, rules)}}
 
 
 def _build_entry_converter(target: str, arn: str) -> Converter:
@@ -42,7 +49,9 @@ def _build_entry_converter(target: str, arn: str) -> Converter:
 
     def read(entry: Mapping[str, Any]) -> dict[str, Any]:
         events = entry.get("Events", ())
-        return {**convert(entry), **({"Event": events[0]} if len(events) == 1 else pick("Events")(entry))}
+        if len(events) == 1:
+            return {**convert(entry), "Event": events[0]}
+        return {**convert(entry), **pick("Events")(entry)}
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
         result = {name: item for name, item in to_request_value(convert, value).items() if item != {}}
@@ -102,17 +111,17 @@ def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
     """Return one (destination, event, *filters) tuple for each event of a notification."""
     if not isinstance(entry, Mapping):
         return set()
-    rules = list_or_empty(get_path(entry, "Filter.S3Key.Rules"))
-    filters = sorted(
-        f"{str(get_path(rule, 'Name')).lower()}={text}"
-        for rule in rules
-        if (text := get_path(rule, "Value")) not in (ABSENT, "")
-    )
+
+    filters = []
+    for rule in get_list(entry, "Filter.S3Key.Rules"):
+        name = str(get_path(rule, "Name")).lower()
+        text = get_path(rule, "Value")
+        if text not in (ABSENT, ""):
+            filters.append(f"{name}={text}")
+
     destination = entry.get("Function") or entry.get("Queue") or entry.get("Topic")
-    return {
-        (str(destination), str(event), *filters)
-        for event in list_or_empty(entry.get("Events")) or [entry.get("Event")]
-    }
+    events = get_list(entry, "Events") or [entry.get("Event")]
+    return {(str(destination), str(event), *sorted(filters)) for event in events}
 
 
 def _is_unresolved(entry: Any) -> bool:
@@ -120,8 +129,10 @@ def _is_unresolved(entry: Any) -> bool:
 
 
 def _is_part_of(declared: Any, entry: Any) -> bool:
+    """Return whether a declared notification accounts for all triggers of `entry`."""
     if _is_unresolved(declared):
-        return any(is_same(entry) for is_same in map(MatchByField, declared, declared.values()))
+        # The triggers are not known, so one equal field is enough.
+        return isinstance(entry, Mapping) and any(entry.get(name) == declared[name] for name in declared)
     return _list_triggers(entry) <= _list_triggers(declared)
 
 
@@ -140,11 +151,13 @@ def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -
     """Yield True if a custom resource, AWS Backup or GuardDuty enables EventBridge for the bucket."""
     if is_bucket_selected(record, stack):
         yield True
+
     for plan in stack.find_by_type("AWS::GuardDuty::MalwareProtectionPlan"):
         if refers_to(
             get_path(plan.properties, "ProtectedResource.S3Bucket.BucketName"), record, "BucketName"
         ):
             yield True
+
     for configuration in _find_declared_configurations(record, stack):
         if "EventBridgeConfiguration" in configuration:
             yield True
@@ -159,13 +172,15 @@ def resolve_custom_notifications(value: ControlledValue) -> Any:
             continue  # Without a baseline, other notifications are undeclared values rather than drift.
         # A managed configuration replaces all notifications, including those captured in an earlier deploy.
         replaces = str(custom.get("Managed")).lower() == "true"
-        expected = dict(expected) if isinstance(expected, Mapping) else {}
-        if get_path(declared, _EVENT_BRIDGE_FLAG) or (
-            get_path(value.actual, _EVENT_BRIDGE_FLAG) is not True and replaces
-        ):
+        expected = dict(mapping_or_empty(expected))
+
+        is_event_bridge_off = get_path(value.actual, _EVENT_BRIDGE_FLAG) is not True
+        if get_path(declared, _EVENT_BRIDGE_FLAG) or (replaces and is_event_bridge_off):
             expected["EventBridgeConfiguration"] = declared["EventBridgeConfiguration"]
+
         for name, _, _ in TARGETS:
-            captured, live = (list_or_empty(get_path(side, name)) for side in (expected, value.actual))
+            captured = get_list(expected, name)
+            live = get_list(value.actual, name)
             kept = [entry for entry in captured if entry in live or not replaces]
             if captured or name in declared:
                 expected[name] = _merge_entries(kept, declared.get(name, []), live)
@@ -173,15 +188,15 @@ def resolve_custom_notifications(value: ControlledValue) -> Any:
 
 
 def _is_intact(declared: Mapping[str, Any], actual: Any) -> bool:
-    wanted, live = (
-        {
-            trigger
-            for name in declared
-            for entry in list_or_empty(get_path(side, name))
-            for trigger in _list_triggers(entry)
-        }
-        for side in (declared, actual)
-    )
+    """Return whether the bucket still has all declared notifications."""
+    wanted: set[tuple[str, ...]] = set()
+    live: set[tuple[str, ...]] = set()
+    for name in declared:
+        for entry in get_list(declared, name):
+            wanted |= _list_triggers(entry)
+        for entry in get_list(actual, name):
+            live |= _list_triggers(entry)
+
     lost_events = get_path(declared, _EVENT_BRIDGE_FLAG) and get_path(actual, _EVENT_BRIDGE_FLAG) is not True
     return wanted <= live and not lost_events
 

@@ -42,8 +42,12 @@ def _build_filter(conditions: Mapping[str, Any]) -> dict[str, Any]:
     fields = to_request_value(_CONDITIONS, conditions)
     tags = fields.pop("Tags", [])
     if len(fields) + len(tags) > 1:
-        return {"And": {**fields, "Tags": tags} if tags else fields}
-    return {"Tag": tags[0]} if tags else fields
+        if tags:
+            fields["Tags"] = tags
+        return {"And": fields}
+    if not tags:
+        return fields
+    return {"Tag": tags[0]}
 
 
 filter_converter: Final = Converter(read=_flatten_filter, write=_build_filter)
@@ -101,6 +105,7 @@ def _serialize_lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
         expiration.pop("ExpiredObjectDeleteMarker", None)
     if expiration:
         result["Expiration"] = expiration
+
     if any(name in flat for name in _FLAT_CONDITIONS):
         result["Filter"] = filter_converter.write(flat)
     elif "Prefix" not in result:
@@ -116,7 +121,9 @@ def drop_legacy_prefix(rule: Mapping[str, Any]) -> dict[str, Any]:
 def move_prefix_to_filter(rule: dict[str, Any]) -> dict[str, Any]:
     """Move a rule's top-level Prefix into its Filter."""
     rest = {name: value for name, value in rule.items() if name != "Prefix"}
-    return {**rest, "Filter": {"Prefix": rule["Prefix"]}} if "Prefix" in rule else rule
+    if "Prefix" not in rule:
+        return rule
+    return {**rest, "Filter": {"Prefix": rule["Prefix"]}}
 
 
 lifecycle_rule: Final = Converter(read=_read_lifecycle_rule, write=_serialize_lifecycle_rule)
@@ -239,7 +246,10 @@ def add_filter_fields(convert: ConvertFunction) -> Converter:
 
     def write(value: Mapping[str, Any]) -> dict[str, Any]:
         rule_filter = filter_converter.write(value)
-        return {**to_request_value(convert, value), **({"Filter": rule_filter} if rule_filter else {})}
+        request = dict(to_request_value(convert, value))
+        if rule_filter:
+            request["Filter"] = rule_filter
+        return request
 
     return Converter(
         read=lambda value: {**convert(value), **filter_converter(value.get("Filter", {}))}, write=write

@@ -19,7 +19,9 @@ from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
 
 def _get_confirmed_arn(context: ResourceRead) -> object:
     """Return the subscription ARN, or ABSENT while confirmation is pending."""
-    return ABSENT if context.id in PENDING else context.id
+    if context.id in PENDING:
+        return ABSENT
+    return context.id
 
 
 def _filters_body(update: ResourceUpdate) -> bool:

@@ -1,4 +1,4 @@
-"""Amazon SNS."""
+"""Amazon SNS topics and topic policies."""
 
 from __future__ import annotations
 
@@ -61,7 +61,9 @@ def _read_delivery_status_logging(context: ResourceRead) -> list[dict[str, str]]
     spellings = _get_template_spellings(context)
     entries = []
     for protocol in _LOGGED_PROTOCOLS:
-        settings = {a: context.get(f"main.{protocol}{a}") for a in _LOGGING_ATTRIBUTES}
+        settings = {
+            attribute: context.get(f"main.{protocol}{attribute}") for attribute in _LOGGING_ATTRIBUTES
+        }
         kept = {name: value for name, value in settings.items() if value is not ABSENT}
         if kept:
             entries.append({"Protocol": spellings.get(protocol.lower(), protocol), **kept})
@@ -74,13 +76,17 @@ def _get_template_spellings(context: ResourceRead) -> dict[str, str]:
     for entry in context.get("props.DeliveryStatusLogging", []):
         protocol = entry.get("Protocol", "")
         folded = protocol.lower()
-        spellings.setdefault("http" if folded in {"http/s", "https"} else folded, protocol)
+        if folded in {"http/s", "https"}:
+            folded = "http"
+        spellings.setdefault(folded, protocol)
     return spellings
 
 
 def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
     pairs = [
-        pick("Protocol", "Endpoint")(s) for s in subscriptions if s.get("Protocol") and s.get("Endpoint")
+        pick("Protocol", "Endpoint")(item)
+        for item in subscriptions
+        if item.get("Protocol") and item.get("Endpoint")
     ]
     return list(sort_by("Protocol", "Endpoint")(pairs))
 
@@ -90,8 +96,11 @@ def _set_delivery_logging(update: ResourceUpdate) -> None:
     desired, live = map(_index_by_protocol, update.get_values("DeliveryStatusLogging"))
     for protocol in sorted({*live, *desired}):
         for attribute in _LOGGING_ATTRIBUTES:
-            unset_value = "0" if attribute.endswith("Rate") else ""
-            old, new = (side.get(protocol, {}).get(attribute, unset_value) for side in (live, desired))
+            unset_value = ""
+            if attribute.endswith("Rate"):
+                unset_value = "0"
+            old = live.get(protocol, {}).get(attribute, unset_value)
+            new = desired.get(protocol, {}).get(attribute, unset_value)
             if old != new:
                 update.call(
                     "SetTopicAttributes",
@@ -100,13 +109,16 @@ def _set_delivery_logging(update: ResourceUpdate) -> None:
 
 
 def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, str]]:
-    names = {p.lower(): p for p in _LOGGED_PROTOCOLS} | {"http/s": "HTTP", "https": "HTTP"}
-    return {
-        names.get(entry["Protocol"].lower(), entry["Protocol"]): {
-            k: v for k, v in entry.items() if k != "Protocol"
-        }
-        for entry in entries or []
+    names = {protocol.lower(): protocol for protocol in _LOGGED_PROTOCOLS} | {
+        "http/s": "HTTP",
+        "https": "HTTP",
     }
+    by_protocol = {}
+    for entry in entries or []:
+        settings = dict(entry)
+        spelling = settings.pop("Protocol")
+        by_protocol[names.get(spelling.lower(), spelling)] = settings
+    return by_protocol
 
 
 def _read_policy(context: ResourceRead) -> dict[str, Any]:
@@ -121,6 +133,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
         raise ResourceDeletedError
     if not any(policies.values()):
         return {"Topics": list(policies)}
+
     copies = {
         format_target("topic", topic): json_document(policy or EMPTY_POLICY)
         for topic, policy in policies.items()
@@ -160,7 +173,7 @@ def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> 
         "AWS::Chatbot::SlackChannelConfiguration", "AWS::Chatbot::MicrosoftTeamsChannelConfiguration"
     ):
         if record.physical_id in list_or_empty(channel.properties.get("SnsTopicArns")):
-            yield {"Protocol": "https", "Endpoint": _CHATBOT_ENDPOINT}
+            yield {"Protocol": "https", "Endpoint": CHATBOT_ENDPOINT}
 
 
 _DEFAULT_POLICY_ACTIONS: Final = (
@@ -174,19 +187,18 @@ _DEFAULT_POLICY_ACTIONS: Final = (
     "Publish",
 )
 PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
-_CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
+CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
 
 
 def _is_default_policy(policy: Child, read: ChildRead) -> bool:
     """Recognize the policy of a new topic by its condition: edited policies usually keep the statement id."""
     owner_only = [{"StringEquals": {key: read.account}} for key in ("AWS:SourceOwner", "AWS:SourceAccount")]
-    return all(
-        statement.get("Sid") == "__default_statement_ID"
-        and statement.get("Effect") == "Allow"
-        and statement.get("Principal") == {"AWS": "*"}
-        and statement.get("Condition") in owner_only
-        for statement in policy["Statement"]
-    )
+    for statement in policy["Statement"]:
+        if statement.get("Sid") != "__default_statement_ID" or statement.get("Effect") != "Allow":
+            return False
+        if statement.get("Principal") != {"AWS": "*"} or statement.get("Condition") not in owner_only:
+            return False
+    return True
 
 
 def _build_default_policy(read: ResourceRead) -> str:
@@ -228,9 +240,8 @@ def _describe_subscription(subscription: Child, read: ChildRead) -> Child:
 
 
 def _is_inline_subscription(subscription: Child, read: ChildRead) -> bool:
-    return _format_endpoint(subscription) in map(
-        _format_endpoint, list_or_empty(read.properties.get("Subscription"))
-    )
+    declared = list_or_empty(read.properties.get("Subscription"))
+    return _format_endpoint(subscription) in map(_format_endpoint, declared)
 
 
 _LIST_SUBSCRIPTIONS = Call(
@@ -246,7 +257,13 @@ def _list_subscriptions(read: ChildRead) -> Iterator[Child]:
     return (item for item in read.fetch(_LIST_SUBSCRIPTIONS) if item["SubscriptionArn"] != "Deleted")
 
 
-_TOPIC_CHILDREN = (
+def _get_removal_refusal(subscription: Child) -> str:
+    if subscription["SubscriptionArn"] in PENDING:
+        return "SNS cannot delete an unconfirmed subscription; it expires by itself"
+    return ""
+
+
+TOPIC_CHILDREN = (
     build_policy_collection(
         "TopicPolicy",
         Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),
@@ -286,7 +303,7 @@ _TOPIC_CHILDREN = (
                 DeclaredBy(
                     f"AWS::Chatbot::{client}ChannelConfiguration",
                     "SnsTopicArns",
-                    lambda _: [_CHATBOT_ENDPOINT],
+                    lambda _: [CHATBOT_ENDPOINT],
                     "Endpoint",
                     is_implied=True,
                 )
@@ -301,11 +318,7 @@ _TOPIC_CHILDREN = (
             Write("Unsubscribe", {"SubscriptionArn": "{child.SubscriptionArn}"}),
             ("*",),
             "the endpoint stops receiving messages",
-            refuse=lambda subscription: (
-                "SNS cannot delete an unconfirmed subscription; it expires by itself"
-                if subscription["SubscriptionArn"] in PENDING
-                else ""
-            ),
+            refuse=_get_removal_refusal,
         ),
     ),
 )
@@ -328,7 +341,7 @@ TOPIC = ParentType(
         ),
     ),
     batches=(build_tag_batch("ListTagsForResource", "{id}"),),
-    children=_TOPIC_CHILDREN,
+    children=TOPIC_CHILDREN,
     properties={
         "ArchivePolicy": Prop(
             non_empty(json_document),
