@@ -6,16 +6,14 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.services.ec2.security_group import (
-    DIRECTIONS,
-    SECURITY_GROUP,
-    is_declared_rule,
-)
+from driftwarden.resources.services.ec2.security_group import SECURITY_GROUP
 from driftwarden.resources.services.ec2.security_group_rules import (
+    DIRECTIONS,
     build_permission,
     flatten_permissions,
     format_rule_key,
 )
+from driftwarden.resources.services.ec2.sibling_rules import is_declared_rule
 from driftwarden.resources.services.logs import LOG_GROUP
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, ParentType, Removal
 from driftwarden.resources.spec.protocols import ResourceRead

@@ -15,13 +15,13 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    pair_sets,
 )
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.siblings import list_or_empty, scaled_between
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.value_pairs import pair_sets
 
 ACCESS_ENTRY = ResourceType(
     name="AWS::EKS::AccessEntry", properties={"Username": Prop(initial_value=UNKNOWN, evidence=RECORDED)}

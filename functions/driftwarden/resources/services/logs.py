@@ -13,7 +13,6 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    pair_fields,
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
@@ -22,6 +21,7 @@ from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, RECOR
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 _STANDARD_ONLY = "ValidationException: This operation is only supported on the Standard log class"

@@ -15,10 +15,10 @@ from driftwarden.resources.spec.children import (
     Removal,
     join_properties,
     list_call,
-    pair_fields,
 )
 from driftwarden.resources.spec.expansion import is_defined_in
 from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.value_pairs import pair_fields
 
 _API: Final = {"restApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/restapis/{id}"

@@ -12,10 +12,10 @@ from driftwarden.resources.spec.children import (
     DeclaredBy,
     Removal,
     list_call,
-    pair_fields,
 )
 from driftwarden.resources.spec.expansion import is_defined_in
 from driftwarden.resources.spec.types import Write
+from driftwarden.resources.spec.value_pairs import pair_fields
 
 _API: Final = {"ApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/apis/{id}"

@@ -7,16 +7,14 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
+from driftwarden.resources.services.cognito.children import (
+    POOL_ID,
+    USER_POOL_CHILDREN,
+)
 from driftwarden.resources.services.cognito.dependencies import INITIAL_PASSWORD_POLICY, POOL_DEPENDENCIES
 from driftwarden.resources.spec.children import (
-    Child,
-    ChildCollection,
-    ChildRead,
-    DeclaredBy,
     ParentType,
-    Removal,
-    list_call,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
@@ -196,7 +194,6 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
     return {**kept, **configured}
 
 
-POOL_ID: Final = {"UserPoolId": "{id}"}
 _POOL = Write(
     "UpdateUserPool", POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
 )
@@ -211,82 +208,6 @@ _MFA = Write(
 _REMOVE_FACTORS = replace(_MFA, when=_removes_only_factors)
 _MFA_WRITES = (_REMOVE_FACTORS, _MFA)
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
-
-_POOL_ARNS = (build_arn_template("cognito-idp", "userpool/{id}"),)
-_TIMESTAMPS = ("CreationDate", "LastModifiedDate")
-_DESCRIBE_CLIENT = Call("DescribeUserPoolClient", POOL_ID, result_path="UserPoolClient")
-_DESCRIBE_PROVIDER = Call("DescribeIdentityProvider", POOL_ID, result_path="IdentityProvider")
-
-
-def _is_provider_group(group: Child, read: ChildRead) -> bool:
-    """Recognize the group without a role that Cognito creates for the users of each identity provider."""
-    return group["GroupName"].startswith(f"{read.id}_") and not group.get("RoleArn")
-
-
-USER_POOL_CHILDREN = (
-    ChildCollection(
-        name="Clients",
-        calls=(
-            list_call("ListUserPoolClients", {**POOL_ID, "MaxResults": 60}, "UserPoolClients"),
-            _DESCRIBE_CLIENT,
-        ),
-        identity="ClientId",
-        describe=lambda client, read: read.fetch(_DESCRIBE_CLIENT, ClientId=client["ClientId"]) or {},
-        omit=(*_TIMESTAMPS, "ClientSecret"),
-        declared_by=(
-            DeclaredBy("AWS::Cognito::UserPoolClient"),
-            # OpenSearch Service creates a client for the dashboards of a domain that uses the pool.
-            *(
-                DeclaredBy(
-                    f"AWS::{service}::Domain",
-                    "CognitoOptions.UserPoolId",
-                    lambda _: ["AmazonOpenSearchService", "AWSElasticsearch"],
-                    lambda client: client.get("ClientName", "").partition("-")[0],
-                )
-                for service in ("OpenSearchService", "Elasticsearch")
-            ),
-        ),
-        created_by="CreateUserPoolClient",
-        effect="An added app client can obtain tokens from the pool",
-        removal=Removal(
-            Write("DeleteUserPoolClient", {**POOL_ID, "ClientId": "{child.ClientId}"}),
-            _POOL_ARNS,
-            "sign-in through the client fails, and its id cannot be restored",
-        ),
-    ),
-    ChildCollection(
-        name="IdentityProviders",
-        calls=(list_call("ListIdentityProviders", POOL_ID, "Providers"), _DESCRIBE_PROVIDER),
-        identity="ProviderName",
-        describe=lambda provider, read: (
-            read.fetch(_DESCRIBE_PROVIDER, ProviderName=provider["ProviderName"]) or {}
-        ),
-        omit=_TIMESTAMPS,
-        declared_by=(DeclaredBy("AWS::Cognito::UserPoolIdentityProvider", "UserPoolId", "ProviderName"),),
-        created_by="CreateIdentityProvider",
-        effect="Users of an added identity provider can sign in",
-        removal=Removal(
-            Write("DeleteIdentityProvider", {**POOL_ID, "ProviderName": "{child.ProviderName}"}),
-            _POOL_ARNS,
-            "the provider's users can no longer sign in",
-        ),
-    ),
-    ChildCollection(
-        name="Groups",
-        calls=(list_call("ListGroups", POOL_ID, "Groups"),),
-        identity="GroupName",
-        omit=_TIMESTAMPS,
-        declared_by=(
-            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId"),
-            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId", "GroupName"),
-        ),
-        is_implicit=_is_provider_group,
-        created_by="CreateGroup",
-        level=SeverityLevel.MEDIUM,
-        effect="An added group can give its members other claims or a role",
-        removal="a group holds membership data",
-    ),
-)
 
 
 def _find_federation_attribute(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:

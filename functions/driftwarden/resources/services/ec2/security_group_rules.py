@@ -29,6 +29,10 @@ DESTINATIONS: Final[Sources] = (
     ("UserIdGroupPairs", {"GroupId": "DestinationSecurityGroupId"}),
     ("PrefixListIds", {"PrefixListId": "DestinationPrefixListId"}),
 )
+DIRECTIONS: Final = {
+    "SecurityGroupIngress": ("Ingress", SOURCES),
+    "SecurityGroupEgress": ("Egress", DESTINATIONS),
+}
 PEERS: Final = (
     "CidrIp",
     "CidrIpv6",

@@ -11,11 +11,11 @@ from driftwarden.resources.spec.children import (
     Removal,
     ValuePairs,
     list_call,
-    pair_sets,
 )
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.value_pairs import pair_sets
 
 _LIST_RULES = Call(
     "DescribeRules",

@@ -13,8 +13,6 @@ from driftwarden.resources.spec.children import (
     ParentType,
     Removal,
     list_call,
-    pair_grant,
-    pair_sets,
     parse_statements,
 )
 from driftwarden.resources.spec.controllers import ControlledValue
@@ -39,6 +37,7 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.value_pairs import pair_grant, pair_sets
 
 # UpdateEventBus resets omitted fields to their defaults.
 _BUS = Write("UpdateEventBus", {"Name": "{id}"}, style="whole")

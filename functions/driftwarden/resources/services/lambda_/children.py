@@ -15,14 +15,12 @@ from driftwarden.resources.spec.children import (
     DeclaredBy,
     Removal,
     list_call,
-    pair_fields,
-    pair_grant,
-    pair_sets,
     parse_statements,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.value_pairs import pair_fields, pair_grant, pair_sets
 
 _LATEST: Final = "$LATEST"
 _FUNCTION: Final = {"FunctionName": "{name}"}

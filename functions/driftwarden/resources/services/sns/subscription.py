@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.sns.topic import NOT_FOUND, PENDING
+from driftwarden.resources.services.sns.children import PENDING
+from driftwarden.resources.services.sns.topic import NOT_FOUND
 from driftwarden.resources.spec.converters import (
     flag,
     json_document,

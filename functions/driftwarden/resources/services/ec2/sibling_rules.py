@@ -1,0 +1,80 @@
+"""Recognize the rules that other resources add to a security group.
+
+EC2 returns them with the rules that the group declares itself. They come from resources such as
+`AWS::EC2::SecurityGroupIngress`, from custom resources, and from EMR clusters.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any, Final
+
+from driftwarden.core.model import ResourceState
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.services.ec2.security_group_rules import (
+    DIRECTIONS,
+    PEERS,
+    build_rule_key,
+    flatten_permissions,
+    pick_present,
+    split_by_peer,
+)
+from driftwarden.resources.services.ec2.service_rules import find_emr_rules
+from driftwarden.resources.spec.sdk_calls import find_sdk_calls
+from driftwarden.resources.spec.siblings import (
+    MatchOne,
+    OwnedElementsFinder,
+    SiblingLookup,
+    list_or_empty,
+    refers_to,
+)
+
+_KEY_FIELDS: Final = ("IpProtocol", "FromPort", "ToPort", *PEERS)
+
+
+def is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether two rules have the same protocol, ports and peer."""
+    if declared.get("SourceSecurityGroupName"):
+        # EC2 returns only the id of the source group, so any group matches, but no address range does.
+        declared = {"SourceSecurityGroupId": live.get("SourceSecurityGroupId"), **declared}
+    declared_key = build_rule_key(pick_present(declared, *_KEY_FIELDS))
+    live_key = build_rule_key(pick_present(live, *_KEY_FIELDS))
+    return declared_key == live_key
+
+
+def _fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Let each unknown or secret value stand for one live value, but never for "any" address or protocol."""
+    values = {value: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
+    known = dict(declared)
+    for name, value in declared.items():
+        if _is_hidden_text(value):
+            known[name] = values[value]
+
+    is_open = any(str(value) in ("0.0.0.0/0", "::/0", "-1") for value in values.values())
+    return not is_open and is_declared_rule(known, live)
+
+
+def _is_hidden_text(value: Any) -> bool:
+    return isinstance(value, str) and is_hidden(value)
+
+
+def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
+    if is_hidden(pick_present(declared, *_KEY_FIELDS)):
+        return MatchOne(partial(_fits_declared_rule, declared))
+    return partial(is_declared_rule, declared)
+
+
+def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
+    """Build a finder for the `Ingress` or `Egress` rules that other resources add to a group."""
+
+    def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+        _, peers = DIRECTIONS[f"SecurityGroup{kind}"]
+        declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
+        declarations += [call.request for call in find_sdk_calls(stack, f"AuthorizeSecurityGroup{kind}")]
+        for declared in (*declarations, *find_emr_rules(kind, stack)):
+            if refers_to(declared.get("GroupId") or declared.get("GroupName"), record, "GroupName"):
+                rules = [*flatten_permissions(list_or_empty(declared.get("IpPermissions")), peers)]
+                yield from map(_build_rule_matcher, rules or split_by_peer(declared))
+
+    return find_rules

@@ -1,0 +1,170 @@
+"""The policy and the subscriptions that can be added to a topic."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    build_policy_collection,
+)
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.types import (
+    Call,
+    Write,
+)
+
+_DEFAULT_POLICY_ACTIONS: Final = (
+    "GetTopicAttributes",
+    "SetTopicAttributes",
+    "AddPermission",
+    "RemovePermission",
+    "DeleteTopic",
+    "Subscribe",
+    "ListSubscriptionsByTopic",
+    "Publish",
+)
+PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
+CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
+
+
+def _is_default_policy(policy: Child, read: ChildRead) -> bool:
+    """Recognize the policy of a new topic by its condition: edited policies usually keep the statement id."""
+    owner_only = [{"StringEquals": {key: read.account}} for key in ("AWS:SourceOwner", "AWS:SourceAccount")]
+    for statement in policy["Statement"]:
+        if statement.get("Sid") != "__default_statement_ID" or statement.get("Effect") != "Allow":
+            return False
+        if statement.get("Principal") != {"AWS": "*"} or statement.get("Condition") not in owner_only:
+            return False
+    return True
+
+
+def _build_default_policy(read: ResourceRead) -> str:
+    """Build the policy of a new topic. SNS rejects an empty policy, so a removal restores this one."""
+    statement = {
+        "Sid": "__default_statement_ID",
+        "Effect": "Allow",
+        "Principal": {"AWS": "*"},
+        "Action": [f"SNS:{action}" for action in _DEFAULT_POLICY_ACTIONS],
+        "Resource": read.id,
+        "Condition": {"StringEquals": {"AWS:SourceOwner": read.account}},
+    }
+    return json.dumps({"Version": "2008-10-17", "Id": "__default_policy_ID", "Statement": [statement]})
+
+
+def _format_endpoint(subscription: Child) -> str:
+    """Return `protocol:endpoint` without the password of a URL, which SNS masks in its responses."""
+    endpoint = re.sub(r"(?<=://)[^/@]*@", "", str(subscription.get("Endpoint")))
+    return f"{subscription.get('Protocol')}:{endpoint}"
+
+
+_GET_SUBSCRIPTION = Call("GetSubscriptionAttributes", result_path="Attributes")
+_SUBSCRIPTION_SETTINGS: Final = (
+    "DeliveryPolicy",
+    "FilterPolicy",
+    "FilterPolicyScope",
+    "RawMessageDelivery",
+    "RedrivePolicy",
+    "SubscriptionRoleArn",
+)
+
+
+def _describe_subscription(subscription: Child, read: ChildRead) -> Child:
+    """Read the delivery settings. A pending subscription has no ARN, and another account's may be denied."""
+    if subscription["SubscriptionArn"] in PENDING or subscription.get("Owner") != read.account:
+        return {}
+    attributes = read.fetch(_GET_SUBSCRIPTION, SubscriptionArn=subscription["SubscriptionArn"])
+    return {name: attributes[name] for name in _SUBSCRIPTION_SETTINGS if name in attributes}
+
+
+def _is_inline_subscription(subscription: Child, read: ChildRead) -> bool:
+    declared = list_or_empty(read.properties.get("Subscription"))
+    return _format_endpoint(subscription) in map(_format_endpoint, declared)
+
+
+_LIST_SUBSCRIPTIONS = Call(
+    "ListSubscriptionsByTopic",
+    {"TopicArn": "{id}"},
+    result_path="Subscriptions",
+    paginate=True,
+    cached_path="subscriptions",
+)
+
+
+def _list_subscriptions(read: ChildRead) -> Iterator[Child]:
+    return (item for item in read.fetch(_LIST_SUBSCRIPTIONS) if item["SubscriptionArn"] != "Deleted")
+
+
+def _get_removal_refusal(subscription: Child) -> str:
+    if subscription["SubscriptionArn"] in PENDING:
+        return "SNS cannot delete an unconfirmed subscription; it expires by itself"
+    return ""
+
+
+TOPIC_CHILDREN = (
+    build_policy_collection(
+        "TopicPolicy",
+        Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),
+        field="Policy",
+        declared_by=(
+            DeclaredBy("AWS::SNS::TopicPolicy", "Topics"),
+            DeclaredBy("AWS::SNS::TopicInlinePolicy", "TopicArn"),
+        ),
+        is_implicit=_is_default_policy,
+        created_by="SetTopicAttributes",
+        delete=Write(
+            "SetTopicAttributes",
+            {"TopicArn": "{id}", "AttributeName": "Policy", "AttributeValue": _build_default_policy},
+        ),
+        arn="{id}",
+    ),
+    # No account listing: ListSubscriptions omits the subscriptions that other accounts own.
+    ChildCollection(
+        name="Subscriptions",
+        calls=(_LIST_SUBSCRIPTIONS, _GET_SUBSCRIPTION),
+        describe=_describe_subscription,
+        list_children=_list_subscriptions,
+        identity=lambda subscription: subscription["SubscriptionArn"].rpartition(":")[2],
+        declared_by=(
+            DeclaredBy(
+                "AWS::SNS::Subscription",
+                keys=lambda record: {record.physical_id} - PENDING,
+                child_key="SubscriptionArn",
+            ),
+            DeclaredBy(
+                "AWS::SNS::Subscription",
+                "TopicArn",
+                lambda record: [_format_endpoint(record.properties)],
+                _format_endpoint,
+            ),
+            *(
+                DeclaredBy(
+                    f"AWS::Chatbot::{client}ChannelConfiguration",
+                    "SnsTopicArns",
+                    lambda _: [CHATBOT_ENDPOINT],
+                    "Endpoint",
+                    is_implied=True,
+                )
+                for client in ("Slack", "MicrosoftTeams")
+            ),
+        ),
+        is_implicit=_is_inline_subscription,
+        inline_list="Subscription",
+        created_by="Subscribe",
+        effect="An added subscription receives the topic's messages",
+        removal=Removal(
+            Write("Unsubscribe", {"SubscriptionArn": "{child.SubscriptionArn}"}),
+            ("*",),
+            "the endpoint stops receiving messages",
+            refuse=_get_removal_refusal,
+        ),
+    ),
+)

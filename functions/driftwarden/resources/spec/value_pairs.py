@@ -1,0 +1,95 @@
+"""Builders for `DeclaredBy.values`, which pair the declared values of a child with its live ones.
+
+For example, another stack declares a function URL with `AuthType: AWS_IAM`. `pair_fields("AuthType")` gives
+the pair ("AWS_IAM", "NONE") after someone opens that URL, so the declaration no longer explains it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.model import Properties
+from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.rules.value_patterns import iter_matches
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.spec.children import (
+    Child,
+    ValuePairs,
+)
+from driftwarden.resources.spec.responses import get_path
+
+
+def pair_fields(*names: str, **renamed: str) -> ValuePairs:
+    """Return `DeclaredBy.values` for dotted paths that the child has too, or has under another name."""
+    paths = {name: name for name in names} | renamed
+    return lambda properties, child: [
+        (get_path(properties, name), get_path(child, path)) for name, path in paths.items()
+    ]
+
+
+def pair_sets(*paths: str, camel_case: bool = False, default: str = "") -> ValuePairs:
+    """Return `DeclaredBy.values` for all strings at paths such as `Targets[*].Arn`, in any order.
+
+    Unlike with `pair_fields`, a value that is only live counts as a difference.
+
+    Args:
+        paths: Paths in the declaring resource's properties.
+        camel_case: Whether the child's field names start with a lower-case letter.
+        default: A value that the service may fill in.
+    """
+
+    def list_values(value: Any, path: str) -> list[str]:
+        found = iter_strings([item for _, item in iter_matches(value, parse_path(path))])
+        return sorted(text.lower() for text in found if text != default)
+
+    def pair(properties: Properties, child: Child) -> Iterator[tuple[Any, Any]]:
+        for path in paths:
+            live_path = path
+            if camel_case:
+                live_path = re.sub(r"\b[A-Z]", lambda letter: letter[0].lower(), path)
+            declared = list_values(properties, path)
+            live = list_values(child, live_path)
+            # A whole list or object can be unknown, and then has no fields to select.
+            whole = properties.get(str(parse_path(path)[0]))
+            if declared != live and is_hidden(whole):
+                yield whole, live
+            else:
+                yield declared, live
+
+    return pair
+
+
+def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, Any]]:
+    """`DeclaredBy.values` for a resource from which the service builds one policy statement.
+
+    The service chooses the form of the principal and the condition operators, so only values are compared.
+    """
+    declared = properties.get("Statement", properties)
+    for name in ("Action", "Principal"):
+        yield _list_grant_values(get_path(declared, name)) or None, _list_grant_values(statement.get(name))
+
+    conditions = _list_grant_values(statement.get("Condition"))
+    paths = (
+        "SourceArn",
+        "SourceAccount",
+        "PrincipalOrgID",
+        "OrganizationId",
+        "FunctionUrlAuthType",
+        "Condition.Value",
+        "Statement.Condition",
+    )
+    for path in paths:
+        for value in _list_grant_values(get_path(properties, path)):
+            if value in conditions:
+                yield value, value
+            else:
+                yield value, None
+
+
+def _list_grant_values(value: Any) -> list[str]:
+    if isinstance(value, int):
+        value = str(value)  # An unquoted account id in YAML.
+    return sorted({re.sub(r"^arn:[^:]+:iam::(\d+):root$", r"\1", text) for text in iter_strings(value)})
