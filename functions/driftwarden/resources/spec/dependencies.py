@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Marker, Properties
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.responses import get_path
 
@@ -54,8 +54,8 @@ def is_set(properties: Properties, path: str) -> bool:
 
 def get_number(properties: Properties, path: str, default: float) -> float:
     """Return the number at a dotted path, which may be a string, or `default` if there is none."""
-    value = number(get_path(properties, path))
-    if value is ABSENT:
+    value: float | Marker = number(get_path(properties, path))
+    if isinstance(value, Marker):
         return default
     return value
 

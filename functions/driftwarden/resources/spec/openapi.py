@@ -7,7 +7,7 @@ functions, which take a definition's field names.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -288,7 +288,7 @@ def select_fields(fields: Properties, *names: str) -> dict[str, Any]:
     """Return the named fields that are set, capitalized like properties, with enums in upper case."""
     selected = {}
     for name in names:
-        value = fields.get(name)
+        value: Any = fields.get(name)
         if isinstance(value, Mapping):
             value = {key: item for key, item in value.items() if _is_set(item)}
         elif name in _ENUM_FIELDS and isinstance(value, str) and not is_hidden(value):
@@ -328,7 +328,7 @@ def convert_authorizer(fields: Properties) -> dict[str, Any]:
     return {"EnableSimpleResponses": False} | result
 
 
-def select_authorizers(live: list[Properties], expected: Properties, default_ttl: int) -> dict[str, Any]:
+def select_authorizers(live: Iterable[Properties], expected: Properties, default_ttl: int) -> dict[str, Any]:
     """Return the expected ones of the live authorizers, given in the format of a definition, by name.
 
     API Gateway may omit or fill in a cache time that was not set, so 0 and 300 are not undeclared values.

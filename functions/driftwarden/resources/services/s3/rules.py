@@ -39,7 +39,7 @@ def _flatten_filter(rule_filter: Mapping[str, Any]) -> Any:
 
 
 def _build_filter(conditions: Mapping[str, Any]) -> dict[str, Any]:
-    fields = to_request_value(_CONDITIONS, conditions)
+    fields: dict[str, Any] = to_request_value(_CONDITIONS, conditions)
     tags = fields.pop("Tags", [])
     if len(fields) + len(tags) > 1:
         if tags:
