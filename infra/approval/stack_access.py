@@ -34,11 +34,12 @@ def grant_stack_access(
     executor: HandlerFunction,
     config: DeploymentConfig,
     shared: FunctionResources,
-) -> str | None:
+) -> list[str]:
     """Let both functions read the stacks, and the executor lock them and assume their revert roles.
 
     Returns:
-        The ARN of the revert role of the listed stacks in this account, or None if there are none.
+        The ARNs of the revert roles that were created, for the fleets and the listed stacks in this account.
+        Only the executor can assume them.
     """
     stacks = [watched for watched in config.stacks if watched.revert]
     reads = create_shared_read_policies(scope, stacks)
@@ -55,18 +56,23 @@ def grant_stack_access(
         executor.role.add_to_policy(statement)
 
     denied = build_revert_denies(name, shared, config)
+    role_arns = []
     if fleets := [fleet for fleet in config.fleets if fleet.revert]:
         planner.role.add_to_policy(approval_iam.allow_report_listing(shared.reports.bucket_arn))
-        FleetAccess(scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied)
+        access = FleetAccess(
+            scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied
+        )
+        if access.revert_role_arn:
+            role_arns.append(access.revert_role_arn)
 
     local_stacks = [watched for watched in stacks if not watched.role_arn]
     if not local_stacks:
-        return None
+        return role_arns
     _suppress_nag_findings(planner.role, executor.role, local_stacks)
     writer = RevertRole(scope, "Writer", executor=executor, stacks=local_stacks, denied=denied)
     # The planner cannot assume the role. It only checks plans against the role's grants.
     planner.function.add_environment("WRITER_ROLE_ARN", writer.role.role_arn)
-    return writer.role.role_arn
+    return [*role_arns, writer.role.role_arn]
 
 
 def build_revert_denies(
