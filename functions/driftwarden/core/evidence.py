@@ -16,7 +16,7 @@ class Expectation:
         resource: The physical id.
         declared: The template's value at the finding's path.
         deployment: The resource's whole declaration, with the stack's tags.
-        revision: Changes when a deploy updates the resource (see `digest_revision`). Empty in version 0.4.0.
+        revision: Changes when a deploy updates the resource (see `digest_revision`).
         attachments: The resources that attach rules, policies or children to this one.
         captured: The value that cdkd captured at the path.
         acceptance_scope: What an acceptance of the finding would be tied to (see `digest_scope`).
@@ -46,9 +46,7 @@ class Expectation:
 
     def is_updated_since(self, before: Expectation) -> bool:
         """Return whether a deploy updated the resource itself."""
-        if before.revision:
-            return before.revision != self.revision
-        return before.deployment not in ("", self.deployment)
+        return before.revision != self.revision
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -38,8 +38,7 @@ def read_marks(history: EventHistory, account: str, region: str, previous: Regio
     until, repeated, recent = map(format_timestamp, (now, now - EVENT_HISTORY_LAG, now - _READ_LAG))
     before = previous or RegionMarks(account=account, region=region, read_until=until)
     since = shift_timestamp(min(before.read_until, until), -EVENT_HISTORY_LAG)
-    # A run of 0.4.0 does not extend `covered`, and its scans do not record the narrower marks.
-    covered = before.covered if before.covered and before.covered[1] == before.read_until else None
+    covered = before.covered
     known = set(before.event_ids)
     event_ids = []
     written = set[str]()

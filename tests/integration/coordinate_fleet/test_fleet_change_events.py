@@ -249,7 +249,7 @@ def test_scan_reads_only_the_history_in_which_a_run_saw_a_write(fleet: EventFlee
     assert "mallory" in fleet.harness.alerts()[0]["Message"]
 
 
-def test_marks_of_the_previous_release_cause_one_full_scan(fleet: EventFleet) -> None:
+def test_marks_that_cover_no_time_cause_one_full_scan(fleet: EventFleet) -> None:
     key = "fleets/shops/inventory.json"
     inventory = fleet.harness.report(key)
     del inventory["marks"][0]["covered"]

@@ -104,23 +104,6 @@ def test_acceptance_without_a_hash_announces_each_value(stack: WatchedStack) -> 
     assert list_kinds(stack.scan()) == ["accepted"]
 
 
-@pytest.mark.parametrize("value", [FIRST, SECOND])
-def test_finding_of_the_last_release_alerts_only_for_another_value(
-    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, value: str
-) -> None:
-    set_token(stack, DEPLOYED)
-    stack.scan()
-    set_token(stack, FIRST)
-    with monkeypatch.context() as patch:
-        patch.setattr(
-            "driftwarden.scan.snapshots.open_findings.live_values.bind_hash", lambda *args: args[-1]
-        )
-        patch.setattr("driftwarden.findings.conversion.identify_value", lambda f: digest_live_value(f.live))
-        assert list_drift(stack.scan()) == [LOCATION]
-    set_token(stack, value)
-    assert (bool(stack.scan()), stack.response["exitStatus"]) == (value == SECOND, 1)
-
-
 def test_same_secret_has_another_hash_in_each_resource() -> None:
     records = (make_record("Lambda::Function", {}, physical_id=name) for name in ("first", "second"))
     assert (

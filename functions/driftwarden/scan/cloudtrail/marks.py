@@ -47,7 +47,7 @@ class RegionMarks(ExtensibleModel):
         services: When a new write was last seen, by `eventSource` or narrower mark.
         unknown_at: When a window was last missing or incomplete, which marks every service.
         problem: Why the last window is incomplete.
-        covered: The time that consecutive runs have read completely. None in 0.4.0.
+        covered: The time that consecutive runs have read completely. None before the first run.
         writes: A few windows that contain all writes of that time, by `eventSource`.
     """
 

@@ -117,8 +117,7 @@ def _update_check(
     )
     live = result.code_hash or get_function()["Configuration"][CODE_HASH]
 
-    is_outdated = check.files_digest and check.skipped_files is None and live == check.expected_hash
-    is_known = live in (check.live_hash, check.expected_hash) and not is_outdated
+    is_known = live in (check.live_hash, check.expected_hash)
     if is_known or (check.expected_hash and "ZipFile" not in code):
         return check.model_copy(update={"live_hash": live})
 

@@ -186,7 +186,6 @@ class SnapshotDiffer:
         return result, snapshot.model_copy(
             update={
                 "deployment": deployment.model_copy(update={"observed": observed}),
-                "open_findings": (),
                 "side_effects": pending,
                 "unresolved": unresolved,
                 "foreign_policies": policies,

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections.abc import Iterator
 from datetime import date
 from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
@@ -32,7 +33,6 @@ class DeploymentSnapshot(ExtensibleModel):
         read_formats: The type's format numbers at that time (see `ResourceType`).
         captured_names: The declared properties that the capture contained.
         absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
-        acceptances: Unused, but version 0.4.0 stores it and includes it in the checksum.
         ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
     """
 
@@ -47,7 +47,6 @@ class DeploymentSnapshot(ExtensibleModel):
     read_formats: dict[str, int] = Field(default={})
     captured_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
-    acceptances: dict[str, str] = Field(default={})
     ended_acceptances: tuple[str, ...] = ()
 
 
@@ -94,7 +93,7 @@ class UnresolvedSnapshot(ExtensibleModel):
         last_seen: Hash of the value in the last scan.
         declaration: Digest of the template at that path, when the expected value was last live.
         deployed_at: In the last scan, CloudFormation's time of the resource, or the ETag of cdkd's state.
-        revision: The resource's `digest_revision` in that scan. Empty in version 0.4.0.
+        revision: The resource's `digest_revision` in that scan.
         is_unverified: A deploy since the expected value was last live may have replaced it.
         read_format: The sum of the format numbers that applied to the property in that scan.
     """
@@ -126,19 +125,15 @@ class ResourceSnapshot(ExtensibleModel):
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        tool_version: Unused, but version 0.4.0 stores it and includes it in the checksum.
-        open_findings: Likewise. It is emptied, because the finding history is the record of what is open.
-        values: Likewise. It is always empty.
-        unresolved: By the digest of their path.
-        foreign_policies: Likewise.
+        values: Always empty. The command of release 0.5.0 rejects a snapshot without this field.
+        unresolved: The hashes of hidden values (see `unresolved.py`), by the digest of their path.
+        foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
         correct_values: Digests of the live values without a finding (see `correct_values.py`), if recorded.
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
-    tool_version: str = ""
     values: dict[str, Any]
-    open_findings: tuple[Any, ...] = ()
     deployment: DeploymentSnapshot | None = None
     side_effects: SideEffects | None = None
     code: CodeCheck | None = None
@@ -180,12 +175,20 @@ class StackSnapshot(VersionedModel):
         snapshot = super().parse(body)
         content = json.loads(body)
         checksum = content.pop("checksum", None)
-        # An added field is no damage, even if its writer did not update the checksum.
-        if checksum != _compute_checksum(content) and checksum != _compute_checksum(
-            cls.model_validate(content, extra="ignore").to_dict()
-        ):
+        if not any(checksum == _compute_checksum(form) for form in cls._iter_checked_forms(content)):
             raise InvalidObjectError(body)
         return snapshot
+
+    @classmethod
+    def _iter_checked_forms(cls, content: dict[str, Any]) -> Iterator[dict[str, Any]]:
+        """Yield the content, and then without unknown fields: at any depth, and only at the top level.
+
+        An added field is no damage, even if its writer did not update the checksum.
+        """
+        yield content
+        known = cls.model_validate(content, extra="ignore").to_dict()
+        yield known
+        yield {name: value for name, value in content.items() if name in known}
 
 
 def parse_snapshot(body: bytes | None) -> StackSnapshot | None:

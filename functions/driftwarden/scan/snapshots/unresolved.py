@@ -45,7 +45,7 @@ class _HiddenValue(NamedTuple):
 
     Attributes:
         change: Both values. The expected one contains UNKNOWN.
-        matched: The live scalars in the fields that are unknown. Version 0.4.0 hashed these.
+        matched: The live scalars in the fields that are unknown.
         parts: Those that no known element of the same list declares, such as another policy statement.
     """
 
@@ -195,6 +195,7 @@ class UnresolvedValueTracker:
         return is_updated and not DifferenceRater(self._scanner).is_critical(result, value.change)
 
     def _matches(self, stored: str, value: _HiddenValue) -> bool:
+        """A stored hash is of `parts`. A template can later declare one of those, so also try `matched`."""
         return any(self._encoder.may_match(stored, texts) for texts in (value.parts, value.matched))
 
     def _sum_read_formats(self, path: Path) -> int:
@@ -234,7 +235,6 @@ class UnresolvedValueTracker:
         return Difference(
             path=path,
             expected=MASK if is_secret else declared,
-            # An acceptance of version 0.4.0 has this hash.
             live=encoder.hash(value.matched, is_secret=True) if is_secret else live,
             source=Source.SNAPSHOT,
             since=entry.since,

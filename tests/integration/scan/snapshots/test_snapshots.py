@@ -90,7 +90,7 @@ def test_empty_resource_snapshot_stays_unchanged(harness: ScannerHarness, shop: 
     shop.write_state()
     shop.scan()
     first = shop.load_snapshot()
-    assert first["resources"]["Limit"]["openFindings"] == []
+    assert list(first["resources"]) == ["Limit"]
     time.sleep(1.1)
     shop.scan()
     assert shop.load_snapshot() == first

@@ -39,8 +39,7 @@ HashedName = frozenset[str]
 class IndexedResource(ExtensibleModel):
     """A resource's event source, event region and alternative names, each a list of hashed parts.
 
-    `parent_names` are those of the `names` that other resources can share. An index that 0.4.0 kept
-    without scanning the stack again can lack them.
+    `parent_names` are those of the `names` that other resources can share.
     """
 
     key_fields = ("logical_id",)
@@ -49,7 +48,7 @@ class IndexedResource(ExtensibleModel):
     source: str
     region: str
     names: list[list[str]]
-    parent_names: list[list[str]] | None = None
+    parent_names: list[list[str]]
 
     def is_named(self, mentioned: frozenset[str]) -> bool:
         """Return whether the result of `hash_mentioned_identifiers` names the resource or a parent."""
@@ -57,8 +56,7 @@ class IndexedResource(ExtensibleModel):
 
     def is_own_name(self, mentioned: frozenset[str]) -> bool:
         """Return whether it is known to name the resource itself."""
-        parents = self.names if self.parent_names is None else self.parent_names
-        return any(mentioned.issuperset(name) for name in self.names if name not in parents)
+        return any(mentioned.issuperset(name) for name in self.names if name not in self.parent_names)
 
 
 class ResourceIndex(VersionedModel, StackFieldsMixin):

@@ -19,7 +19,7 @@ from driftwarden.core.evidence import Evidence, Observation
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState, Severity
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
@@ -42,7 +42,6 @@ from driftwarden.scan.snapshots.open_findings.ends import (
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
 from driftwarden.scan.snapshots.open_findings.live_values import (
     LiveValue,
-    bind_hash,
     check_live_value,
     hash_live_value,
     is_comparable,
@@ -84,21 +83,16 @@ class OpenFindingChecker:
         self._rater = DifferenceRater(scanner)
         located = group_by(findings, self._expectations.find_resource)
         self.ends = {finding.key: self._end_departed(finding) for finding in located.pop(None, ())}
-        self._findings = {
-            name: [_upgrade_hashes(finding, hasher, record) for finding in located[name]]
-            for name, record in scanner.state.records.items()
-            if name in located
-        }
+        self._findings = located
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
         """List the findings of a resource that its next capture must not absorb."""
         found = []
         for finding in self._findings.get(logical_id, ()):
-            # Version 0.4.0 keeps an older finding without an observation until a scan reports it again.
-            seen = finding.evidence.observation or Observation(
-                parts=() if _may_be_absorbed(finding.kind) else None
-            )
-            if seen.parts is not None and finding.is_confirmed and not finding.closure.remains_live:
+            seen = finding.evidence.observation
+            if seen is None or seen.parts is None:
+                continue
+            if finding.is_confirmed and not finding.closure.remains_live:
                 path = remove_target(parse_path(finding.path))
                 found.append(OpenFinding(path=path, digests=seen.parts, expected=seen.expected))
         return found
@@ -369,16 +363,6 @@ class OpenFindingChecker:
 
 def _remove_target(finding: TrackedFinding) -> TrackedFinding:
     return replace(finding, path=format_path(remove_target(parse_path(finding.path))))
-
-
-def _upgrade_hashes(finding: TrackedFinding, hasher: SecretHasher, record: ResourceState) -> TrackedFinding:
-    if (seen := finding.evidence.observation) is None:
-        return finding
-    live, expected = (bind_hash(hasher, record, text) for text in (seen.hash, seen.expected_hash))
-    bound = replace(seen, hash=live, expected_hash=expected)
-    return (
-        finding if bound == seen else replace(finding, evidence=replace(finding.evidence, observation=bound))
-    )
 
 
 def _may_be_absorbed(kind: Kind) -> bool:

@@ -58,7 +58,7 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
         return FindingEnd(FindingState.DECLARED)
     if is_changed is False:
         return _NOT_DRIFT
-    is_updated = case.before.deployment not in ("", case.now.deployment)
+    is_updated = case.before.deployment != case.now.deployment
     if (
         is_updated
         or case.before.declared != case.now.declared

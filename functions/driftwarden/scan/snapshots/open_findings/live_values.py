@@ -45,23 +45,19 @@ class LiveValue(NamedTuple):
 
 def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, value: Any) -> str:
     """Return the `Observation.hash` of a value. The id of the key shows when two hashes are comparable."""
-    if contains_unknown(value) or not (key_id := hasher(b"key id")):
+    if contains_unknown(value):
         return ""
-    content = [to_json_value(path), None if value is ABSENT else sort_lists(to_json_value(value))]
-    digits = str(hasher(dumps(content)))[-_VALUE_DIGITS:]
-    return bind_hash(hasher, record, f"{key_id[-_KEY_ID_DIGITS:]}:{digits}")
+    key_id = hasher(b"key id")
+    if not key_id:
+        return ""
 
-
-def bind_hash(hasher: SecretHasher, record: ResourceState, value_hash: str) -> str:
-    """Add the resource to the shorter hash of a value alone, which release 0.4.0 stored.
-
-    Otherwise a reader could see that two resources have the same secret. Other hashes are unchanged.
-    """
-    key_id, _, digits = value_hash.partition(":")
-    bound = len(digits) == _VALUE_DIGITS and hasher(dumps([record.resource_type, record.physical_id, digits]))
-    if not bound:
-        return value_hash
-    return f"{key_id}:{bound[-_HASH_DIGITS:]}"
+    content = None
+    if value is not ABSENT:
+        content = sort_lists(to_json_value(value))
+    value_hash = str(hasher(dumps([to_json_value(path), content])))[-_VALUE_DIGITS:]
+    # Add the resource. Otherwise a reader could see that two resources have the same secret.
+    resource_hash = str(hasher(dumps([record.resource_type, record.physical_id, value_hash])))
+    return f"{key_id[-_KEY_ID_DIGITS:]}:{resource_hash[-_HASH_DIGITS:]}"
 
 
 def is_comparable(first: str, second: str) -> bool:

@@ -82,17 +82,11 @@ class UnreportedFinding:
         return self._is_unchanged(*fields)
 
     def _is_unchanged(self, *fields: str) -> bool:
-        finding, before = self.finding, self.before
-        is_unproven = finding.closure.remains_live or (
-            finding.evidence.observation and finding.evidence.observation.is_unproven
-        )
-        # Version 0.4.0 keeps an older finding without an identity until a scan reports it again.
-        is_same_resource = before.identity in ("", self.now.identity)
-        return (
-            is_same_resource
-            and not is_unproven
-            and all(getattr(before, n) == getattr(self.now, n) for n in fields)
-        )
+        """Return whether the resource and these fields of its expectation are as when it was last reported."""
+        seen = self.finding.evidence.observation
+        if self.finding.closure.remains_live or (seen and seen.is_unproven):
+            return False  # The stored expectation is from a scan whose comparison did not report it.
+        return all(getattr(self.before, name) == getattr(self.now, name) for name in ("identity", *fields))
 
     def _has_declared_value(self, declared: Any) -> bool:
         # A snapshot reports the undeclared fields of a declared list, which the template does not explain.
