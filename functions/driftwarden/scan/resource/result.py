@@ -24,7 +24,7 @@ from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_recreation
 from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.resource.additions import AdditionScan
+from driftwarden.scan.resource.additions import Addition, AdditionScan
 from driftwarden.scan.resource.hashing import is_hashed, to_display_value
 from driftwarden.secrets import (
     ResolvedBaseline,
@@ -95,6 +95,12 @@ class ResourceScanResult:
         if copy := self.copies.get(target):
             return replace(self, record=copy.record, resolved_baseline=copy.resolved_baseline, live=copy.live)
         return self
+
+    def get_addition(self, path: Path) -> Addition | None:
+        """Return the undeclared child at a redacted path, if the scan found one there."""
+        if self.children is None:
+            return None
+        return self.children.additions.get(path)
 
     def redact(self, difference: Difference) -> Finding:
         """Return the finding for a difference of this resource."""

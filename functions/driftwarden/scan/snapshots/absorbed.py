@@ -8,10 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, Path, ResourceState
-from driftwarden.core.property_paths import get_value, map_leaves, replace_value
-from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
+from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
 from driftwarden.secrets.references import MASK, iter_tokens
@@ -23,12 +26,15 @@ def restore_absorbed(
     """Return the resource's state as it would be if cdkd had captured no edit at these paths."""
     record = encoder.record
     observed = record.observed
+    if observed is None:
+        return replace(record, template_paths=())
+
     template_paths = []
-    for path in paths if observed is not None else ():
+    for path in paths:
         stored = get_value(deployment.observed, path)
         declared = get_value(record.properties, path)
         # A snapshot is untrusted, so its references must not reach the resolver.
-        value = map_leaves(stored, lambda leaf: MASK if any(iter_tokens(leaf)) else leaf)
+        value = map_leaves(stored, _mask_reference)
         value = encoder.restore(value, get_value(result.live, path))
         if declared is not ABSENT and stored == encoder.encode_value(path, declared):
             if not isinstance(get_value(record.observed, path), list):
@@ -38,3 +44,30 @@ def restore_absorbed(
         elif not any(iter_tokens([*path, value])):
             observed = replace_value(observed, path, value)
     return replace(record, observed=observed, template_paths=tuple(template_paths))
+
+
+def _mask_reference(leaf: Any) -> Any:
+    if any(iter_tokens(leaf)):
+        return MASK
+    return leaf
+
+
+def mark_absorbed(
+    item: Difference,
+    deployment: DeploymentSnapshot,
+    open_paths: Sequence[Path],
+    captured_at: str,
+    encoder: ValueEncoder,
+) -> Difference:
+    """Return a difference with what earlier scans know about it.
+
+    A template mismatch at one of the `open_paths` was drift before cdkd captured it. At an absorbed path, the
+    expected value comes from the snapshot, which was first taken at `captured_at`.
+    """
+    if item.kind is Kind.TEMPLATE_MISMATCH:
+        item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
+    if item.suppression or not overlaps(item.path, deployment.absorbed_paths):
+        return item
+    if is_hashed(item.expected):
+        item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
+    return replace(item, source=Source.SNAPSHOT, since=captured_at)

@@ -68,6 +68,7 @@ class AcceptanceMatcher:
         same = self._by_hash.get(finding.value_hash)
         if same and (finding.is_masked or has_masked([*same.path, same.value])):
             return same
+
         related = list(self._index.find("", self._type, finding.path))
         nearby = [item for item in related if overlaps(item.path, [finding.path])]
         if finding.kind is Kind.ADDITION and not nearby:
@@ -77,6 +78,7 @@ class AcceptanceMatcher:
             nearby = [item for item in nearby if item.kind == finding.kind or item is same]
         if not (nearby and finding.path):
             return None
+
         last = max(nearby, key=lambda item: item.accepted_at)
         # A mask that was accepted with a hash covers only that value. Without a hash, it covers any value.
         if finding.is_masked and any(item.hash for item in nearby):
@@ -113,22 +115,26 @@ class AcceptanceMatcher:
             return True
         if finding.kind is Kind.ADDITION:
             return self._matches_child(accepted, live, finding.path)
+
         parent = get_property(self._type, finding.path[:-1])
-        is_element = is_list_element(parent, live)
-        prop = parent.element if is_element else get_property(self._type, finding.path)
+        if is_list_element(parent, live):
+            prop = parent.element
+        else:
+            prop = get_property(self._type, finding.path)
 
         def is_same(first: Any, second: Any) -> bool:
             # Statements are normalized only as part of their policy.
             if finding.path[-1] == "Statement" and all(is_policy({"Statement": v}) for v in (first, second)):
                 return self._differ.is_equivalent(parent, {"Statement": first}, {"Statement": second})
-            return all(self._differ.is_equivalent(prop, *pair) for pair in ((first, second), (second, first)))
+            is_equivalent = self._differ.is_equivalent
+            return is_equivalent(prop, first, second) and is_equivalent(prop, second, first)
 
         # The comparison allows any value in some fields that a snapshot watches, such as `CodeSha256`.
         return is_same(accepted, live) and not is_same(_normalize(finding.expected), live)
 
     def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
         """Compare an addition as far as it was read."""
-        addition = self._result.children.additions.get(path) if self._result.children else None
+        addition = self._result.get_addition(path)
         if addition and addition.child is None and isinstance(accepted, dict):
             live = accepted | live
         return has_masked(accepted) == has_masked(live) and matches_definition(accepted, live)
@@ -183,20 +189,22 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     acceptances = list_acceptances(state, result)
     if not acceptances:
         return
-    paths = (
-        path
-        for item in result.differences
-        for path in (add_target(item.path, item.target), result.mask_path(item))
-    )
+
+    paths: list[Path] = []
+    for difference in result.differences:
+        paths.append(add_target(difference.path, difference.target))
+        paths.append(result.mask_path(difference))
     differing = PathIndex(("", path, path) for path in paths)
     unwatched = [path for path in resource.unknown_paths if not overlaps(path, resource.hashed_paths)]
     for item in acceptances:
-        # Masked keys are numbered by position.
-        path = item.path[:-1] if has_masked(item.path[-1]) else item.path
-        is_hidden = not overlaps(path, resource.hashed_paths) and any(g.hides(path) for g in resource.gaps)
-        if not (
-            is_hidden or overlaps(path, unwatched) or any(differing.find("", record.resource_type, path))
-        ):
+        path = item.path
+        if has_masked(path[-1]):
+            path = path[:-1]  # Masked keys are numbered by position.
+        has_hash = overlaps(path, resource.hashed_paths)
+        is_hidden = not has_hash and any(gap.hides(path) for gap in resource.gaps)
+        if is_hidden or overlaps(path, unwatched):
+            continue  # This scan cannot tell.
+        if not any(differing.find("", record.resource_type, path)):
             yield item.id
 
 

@@ -37,29 +37,55 @@ _REASON: Final = "a deploy is running, and the last scan before it found this va
 def digest_correct_values(
     result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
-    """Return space-separated digests by the digest of `name`, or of `[name]` for what other resources attach.
+    """Return the `ResourceSnapshot.correct_values` of a resource.
 
+    A key is the digest of a property's `name`, or of `[name]` for what other resources attach there. A value
+    has the digests of the correct values, separated by spaces. It is empty if none is known to be correct.
     A property that is unset and has no finding has no entry.
     """
+    return _digest_properties(result, encoder) | _digest_attachments(result, encoder, stack)
+
+
+def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
     root = get_root_context(result.record.resource_type)
     reported = [item for item in result.differences if not item.suppression]
     unchecked = (*(gap.path for gap in result.resource.gaps), *result.resource.unknown_paths)
-    skipped = {path[0] for path in unchecked if path} | {item.path[0] for item in reported if not item.parent}
-    digests = {digest_value(name): "" for name in (*skipped, *(item.path[0] for item in reported))}
+    skipped = {path[0] for path in unchecked if path}
+    skipped |= {item.path[0] for item in reported if not item.parent}
+    digests = {digest_value(name): "" for name in skipped}
+    digests |= {digest_value(item.path[0]): "" for item in reported}
+
     # Values that change by themselves would make every scan write the snapshot.
-    skipped |= {path[0] for path in (*root.rules.service_written, *root.rules.autoscaled_by) if not path[1:]}
+    changing = (*root.rules.service_written, *root.rules.autoscaled_by)
+    skipped |= {path[0] for path in changing if len(path) == 1}
+
     for name, value in _get_values(result).items():
         prop = root.get_child(name)
-        edited = [item.live for item in reported if item.path[0] == name]
-        elements = [item for item in list_or_empty(value) if has_elements(prop) and item not in edited]
-        correct = [((name, ""), item) for item in elements] + ([] if edited else [((name,), value)])
-        digests[digest_value(name)] = "" if name in skipped or prop.read_only else _join(encoder, correct)
-    attached = defaultdict(list, result.children.declared if result.children else {})
+        correct: list[tuple[Path, Any]] = []
+        if name not in skipped and not prop.read_only:
+            edited = [item.live for item in reported if item.path[0] == name]
+            if has_elements(prop):
+                correct += [((name, ""), item) for item in list_or_empty(value) if item not in edited]
+            if not edited:
+                correct.append(((name,), value))
+        digests[digest_value(name)] = _join_digests(encoder, correct)
+    return digests
+
+
+def _digest_attachments(
+    result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
+) -> dict[str, str]:
+    attached: dict[str, list[Any]] = defaultdict(list)
+    if result.children:
+        for name, children in result.children.declared.items():
+            attached[name].extend(children)
     for name, policy in _iter_sibling_policies(result.record, stack):
-        attached[name] = [*attached[name], policy]
+        attached[name].append(policy)
+
+    digests = {}
     for name, items in attached.items():
         if items:
-            digests[digest_value([name])] = _join(encoder, [(_CHILD_PATH, item) for item in items])
+            digests[digest_value([name])] = _join_digests(encoder, [(_CHILD_PATH, item) for item in items])
     return digests
 
 
@@ -82,14 +108,14 @@ def mark_correct_values(
     deployment = stored.deployment
     if deployment.identity != identify_resource(record, state.origin):
         return result
-    paths = tuple(
-        item.path
-        for item in result.differences
-        if not item.suppression
-        and _was_correct(item, result, stored.correct_values)
-        and not _is_applied(record, str(item.path[0]), deployment)
-    )
-    return replace(result, resource=replace(result.resource, outdated_paths=paths))
+
+    paths = []
+    for item in result.differences:
+        if item.suppression or not _was_correct(item, result, stored.correct_values):
+            continue
+        if not _is_applied(record, str(item.path[0]), deployment):
+            paths.append(item.path)
+    return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
 
 
 def has_digest(stored: ResourceSnapshot, name: str) -> bool:
@@ -104,13 +130,18 @@ def omit_correct_values(report: StackReport, redactor: Redactor) -> StackReport:
     drifted = {finding.logical_id for finding in findings if counts_as_drift(finding, report.policy)}
 
     def add_gaps(resource: RedactedResource) -> RedactedResource:
-        gaps = (*resource.gaps, *(Gap(path=path, reason=_REASON) for path in resource.outdated_paths))
-        outcome = Outcome.NOT_COMPARED if resource.cause else Outcome.CLEAN
+        if not resource.outdated_paths:
+            return resource
         if resource.logical_id in drifted:
             outcome = Outcome.DRIFTED
-        return redactor.redact_resource(replace(resource, gaps=gaps, outcome=outcome))
+        elif resource.cause:
+            outcome = Outcome.NOT_COMPARED
+        else:
+            outcome = Outcome.CLEAN
+        gaps = [Gap(path=path, reason=_REASON) for path in resource.outdated_paths]
+        return redactor.redact_resource(replace(resource, gaps=(*resource.gaps, *gaps), outcome=outcome))
 
-    resources = tuple(add_gaps(item) if item.outdated_paths else item for item in report.resources)
+    resources = tuple(map(add_gaps, report.resources))
     return replace(report, findings=findings, resources=resources)
 
 
@@ -119,11 +150,13 @@ def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[
     digests = correct.get(digest_value(name))
     attached = correct.get(digest_value([name]), "")
     if item.kind is Kind.ADDITION:
-        addition = result.children.additions.get(item.path) if result.children else None
+        addition = result.get_addition(item.path)
         return addition is not None and _digest(addition.listed) in attached
     if (value := _get_values(result).get(name, ABSENT)) is ABSENT:
         return digests is None
-    parts = [value, item.live] if item.parent else [value]
+    parts = [value]
+    if item.parent:
+        parts.append(item.live)
     return any(_digest(part) in f"{digests} {attached}" for part in parts)
 
 
@@ -132,12 +165,10 @@ def _is_applied(record: ResourceState, name: str, before: DeploymentSnapshot) ->
 
     A rollback does not count, because it moves `resolved_at` back to the creation of the stack.
     """
-    is_updated = (
-        before.deployed_at
-        and record.resolved_at
-        and record.resolved_at > datetime.fromisoformat(before.deployed_at)
-    )
-    return bool(is_updated) and digest_declaration(record, (name,)) != before.declarations.get(name, "")
+    if not (before.deployed_at and record.resolved_at):
+        return False
+    is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
+    return is_updated and digest_declaration(record, (name,)) != before.declarations.get(name, "")
 
 
 def _get_values(result: ResourceScanResult) -> dict[str, Any]:
@@ -145,7 +176,7 @@ def _get_values(result: ResourceScanResult) -> dict[str, Any]:
     return {name: value for name, value in values.items() if not is_deeply_empty(value)}
 
 
-def _join(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
+def _join_digests(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
     return " ".join(sorted({_digest(value) for path, value in values if not encoder.is_secret(path, value)}))
 
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import filterfalse
 from typing import Any
 
 from driftwarden.compare import ComparisonContext, compare
@@ -31,6 +30,7 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import get_declaration, select_reader
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding
@@ -55,19 +55,22 @@ class DeploymentChange:
         self._new = new
         self._open_paths = [finding.path for finding in open_findings]
         self._encoder = encoder
-        self._record = record = encoder.record
-        redeclared = {name for name, _ in old.declarations.items() ^ new.declarations.items()}
-        spec = get_declaration(record.resource_type)
-        derived = {k for k, sources in (spec.derived_from if spec else {}).items() if redeclared & {*sources}}
-        aliases = {alias for name in redeclared for alias in get_aliases(record.resource_type, name)}
+        self._record = encoder.record
+
+        resource_type = encoder.record.resource_type
+        spec = get_declaration(resource_type) or ResourceType(name=resource_type)
+        redeclared = _find_changed_keys(old.declarations, new.declarations)
+        derived = {name for name, sources in spec.derived_from.items() if redeclared.intersection(sources)}
+        aliases = {alias for name in redeclared for alias in get_aliases(resource_type, name)}
         self._reset = redeclared.union(derived, aliases)
-        self._changed_parts = {part for part, _ in old.parts.items() ^ new.parts.items()}
-        whole = derived.union(spec.reset_whole if spec else ())
+
+        self._changed_parts = _find_changed_keys(old.parts, new.parts)
+        whole = derived.union(spec.reset_whole)
         self._partly_reset = {name for name in redeclared - whole if digest_value([name]) in new.parts}
+
         # The deploy wrote these values, so they end even a finding that is open.
-        self._rewritten = (old.declarations.keys() - new.declarations.keys()) | (
-            derived & set(spec.non_schema_fields if spec else ())
-        )
+        no_longer_declared = old.declarations.keys() - new.declarations.keys()
+        self._rewritten = no_longer_declared | derived.intersection(spec.non_schema_fields)
 
     def apply(self, result: ResourceScanResult, context: ComparisonContext) -> DeploymentSnapshot:
         """Return the new deployment, with the earlier values that the deploy does not explain.
@@ -76,63 +79,90 @@ class DeploymentChange:
             result: The scan of the new deployment.
             context: The resource's stack.
         """
-        record = self._record
-        name = self._record.resource_type
-        attachments = get_type_rules(name).detachable
-        omitted = {path[:-1] for path in self._open_paths if not self._is_declared(path)}
-        partial = {p for p in omitted if get_property(name, p).declared_kind is ComparisonKind.ATTRIBUTES}
-        # At these paths, the template supplies the expected value. It has none for an omitted attribute.
-        contradicted = [
-            *(path for path in result.record.template_paths if path not in partial),
-            *(path for path in attachments if get_value(record.properties, path) is ABSENT),
-        ]
-        read = dict(self._iter_unexplained(filter(self._is_read, self._list_differing()), ()))
-        captured = [*filterfalse(self._is_read, self._list_differing()), *self._list_removed()]
-        absorbed = self._find_absorbed(dict(self._iter_unexplained(captured, contradicted)), context)
+        template_paths = self._list_template_paths(result)
+        differing = self._list_differing()
+        scanner_paths = [path for path in differing if self._is_captured_by_scanner(path)]
+        cdkd_paths = [path for path in differing if not self._is_captured_by_scanner(path)]
+        cdkd_paths += self._list_removed()
+
+        # 1. Keep the earlier values that the deploy did not set.
+        scanner_values = dict(self._iter_unexplained(scanner_paths, ()))
+        cdkd_values = dict(self._iter_unexplained(cdkd_paths, template_paths))
+        absorbed = self._find_absorbed(cdkd_values, context)
         observed = self._new.observed
-        for path, value in (read | absorbed).items():
+        for path, value in (scanner_values | absorbed).items():
             observed = replace_value(observed, path, value)
-        reported = [item.path for item in result.differences if self._is_read(item.path)]
-        observed, still_open = self._keep_open_findings(observed, result, [*contradicted, *reported])
-        is_deployed = self._reset or self._old.deployed_at != self._new.deployed_at
+
+        # 2. Remove the values of open findings that the capture still has.
+        reported = [item.path for item in result.differences if self._is_captured_by_scanner(item.path)]
+        observed, still_open = self._keep_open_findings(observed, result, [*template_paths, *reported])
+        absorbed_paths = [*absorbed, *(path for path in still_open if not self._is_captured_by_scanner(path))]
+
+        schema_date = self._old.schema_date
+        if self._reset or self._old.deployed_at != self._new.deployed_at:  # This resource was updated.
+            schema_date = self._new.schema_date
         return self._new.model_copy(
             update={
                 "observed": observed,
-                "schema_date": (self._new if is_deployed else self._old).schema_date,
-                "absorbed_paths": tuple(dict.fromkeys((*absorbed, *filterfalse(self._is_read, still_open)))),
+                "schema_date": schema_date,
+                "absorbed_paths": tuple(dict.fromkeys(absorbed_paths)),
                 "ended_acceptances": self._old.ended_acceptances,
             }
         )
+
+    def _list_template_paths(self, result: ResourceScanResult) -> list[Path]:
+        """List the paths at which the template, and no capture, supplies the expected value."""
+        record = self._record
+        # The template has no value for an attribute that its list omits.
+        parents = {path[:-1] for path in self._open_paths if not self._is_declared(path)}
+        attribute_lists = {
+            path
+            for path in parents
+            if get_property(record.resource_type, path).declared_kind is ComparisonKind.ATTRIBUTES
+        }
+        paths = [path for path in result.record.template_paths if path not in attribute_lists]
+
+        attachments = get_type_rules(record.resource_type).detachable
+        paths += [path for path in attachments if get_value(record.properties, path) is ABSENT]
+        return paths
 
     def _keep_open_findings(
         self, observed: Any, result: ResourceScanResult, skipped: Sequence[Path]
     ) -> tuple[Any, list[Path]]:
         """Return `observed` without the findings that the deploy captured but did not declare, and where."""
-        name = self._record.resource_type
+        resource_type = self._record.resource_type
         paths = []
         record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
         encoder = replace(self._encoder, record=record)
         for finding in self._open_findings:
             path = finding.path
-            captured = get_element(name, self._new.observed, path)
-            if captured is ABSENT or get_element(name, observed, path) != captured or overlaps(path, skipped):
+            captured = get_element(resource_type, self._new.observed, path)
+            if (
+                captured is ABSENT
+                or get_element(resource_type, observed, path) != captured
+                or overlaps(path, skipped)
+            ):
                 continue
+
             if not self._is_declared(path):
                 value = exclude_open_finding(finding, captured, encoder)
-            elif self._is_read(path):
-                earlier = get_element(name, self._old.observed, path)
-                declared = encoder.encode_value(path, get_element(name, record.properties, path))
-                value = restore_open_elements(
-                    finding, captured, declared if earlier is ABSENT else earlier, encoder
-                )
+            elif self._is_captured_by_scanner(path):
+                earlier = get_element(resource_type, self._old.observed, path)
+                declared = encoder.encode_value(path, get_element(resource_type, record.properties, path))
+                if earlier is ABSENT:
+                    earlier = declared
+                value = restore_open_elements(finding, captured, earlier, encoder)
             else:
                 continue
             if value != captured:
-                observed = replace_element(name, observed, path, value)
-                paths.append(path[:-1] if has_elements(get_property(name, path[:-1])) else path)
+                observed = replace_element(resource_type, observed, path, value)
+                if has_elements(get_property(resource_type, path[:-1])):
+                    paths.append(path[:-1])
+                else:
+                    paths.append(path)
         return observed, paths
 
-    def _is_read(self, path: Path) -> bool:
+    def _is_captured_by_scanner(self, path: Path) -> bool:
         """Return whether the scanner, rather than cdkd, captures a path."""
         return path[0] not in (self._record.observed or ())
 
@@ -161,44 +191,44 @@ class DeploymentChange:
             return captured
         if digest_value(path) not in self._new.parts:
             return earlier
+
         before = index_entries(earlier)
         after = index_entries(captured)
         if not (isinstance(captured, list) and after):
             return captured
-        return [
-            before.get(key, item) if self._is_part_unchanged((*path, key)) else item
-            for key, item in after.items()
-        ]
+        elements = dict(after)
+        for key in after:
+            if key in before and self._is_part_unchanged((*path, key)):
+                elements[key] = before[key]
+        return list(elements.values())
 
     def _list_differing(self) -> list[Path]:
+        """List the paths at which the two captures differ."""
         old = self._old.observed
         new = self._new.observed
         paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
         if self._old.captured_by == self._new.captured_by:
             return paths
+
         # Some properties are read in another format, or with other fields, once cdkd has captured them.
         props = select_reader(self._record).properties
         converted = {name for name, prop in props.items() if prop.convert_uncaptured}
-        return [
-            path
-            for path in paths
-            if self._is_open(path)
-            or not (
-                path[0] in converted
-                or self._is_declared(path)
-                or ABSENT in (get_value(old, path), get_value(new, path))
-            )
-        ]
+        comparable = []
+        for path in paths:
+            is_in_both = ABSENT not in (get_value(old, path), get_value(new, path))
+            has_same_format = is_in_both and path[0] not in converted and not self._is_declared(path)
+            if has_same_format or self._is_open(path):
+                comparable.append(path)
+        return comparable
 
     def _list_removed(self) -> list[Path]:
-        """A declared value that was removed would otherwise look like one that cdkd does not capture."""
+        """List the declared values that cdkd's capture has lost. They would look like ones it never has."""
+        if self._old.captured_by != "cdkd":
+            return []
         record = self._record
-        return [
-            path
-            for path in (*self._open_paths, *((name,) for name in self._old.captured_names))
-            if self._old.captured_by == "cdkd"
-            and get_value(record.properties, path) is not ABSENT is get_value(record.baseline, path)
-        ]
+        paths = [*self._open_paths, *((name,) for name in self._old.captured_names)]
+        declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
+        return [path for path in declared if get_value(record.baseline, path) is ABSENT]
 
     def _iter_unexplained(self, paths: Iterable[Path], skipped: Sequence[Path]) -> Iterator[tuple[Path, Any]]:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
@@ -213,7 +243,8 @@ class DeploymentChange:
         """Keep the earlier values that differ in meaning from cdkd's new capture."""
         if not values:
             return {}
-        earlier = capture = self._record.baseline
+        capture = self._record.baseline
+        earlier = capture
         for path, value in values.items():
             earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
         # See `CaptureComparison.iter_changes`.
@@ -227,11 +258,18 @@ class DeploymentChange:
         value = get_value(self._old.observed, path)
         if value in (ABSENT, MASK):
             value = self._encoder.encode_value(path, get_value(self._record.properties, path))
-        is_shared = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
-        if not is_shared or self._is_read(path) or self._is_open(path) or value is ABSENT or not value:
+        if value is ABSENT or not value:
             return value
+        is_shared = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
+        if not is_shared or self._is_captured_by_scanner(path) or self._is_open(path):
+            return value
+
         # The deploy may have changed or deleted the resource that attached the earlier value.
         captured = get_value(self._new.observed, path)
         if isinstance(value, list) and isinstance(captured, list):
             return [item for item in value if item in captured]
         return captured
+
+
+def _find_changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> set[str]:
+    return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}

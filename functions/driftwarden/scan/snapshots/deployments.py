@@ -1,7 +1,6 @@
-"""Carries a resource's capture across deploys.
+"""Summarizes what a deploy left: which physical resource, with which declaration and which capture.
 
-A new capture includes the edits that were live when it was taken. Such an absorbed edit is a difference
-between two captures that no change to the template explains, so the earlier value stays expected.
+`deployment_change.py` compares two such summaries.
 """
 
 from __future__ import annotations
@@ -37,25 +36,31 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
     record = encoder.record
     declarations = {name: digest_declaration(record, (name,)) for name in record.properties}
     root = get_root_context(record.resource_type)
-    parts = (
-        part
-        for name in declarations
-        for part in _iter_parts(root.get_child(name), mask_declaration(record, name))
-    )
+    parts = {}
+    for name in declarations:
+        for path, content in _iter_parts(root.get_child(name), mask_declaration(record, name)):
+            parts[digest_value(path)] = digest_value(content)
+
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
-    captured = {n: v for n, v in (record.observed or {}).items() if n in declarations or n not in aliases}
+    other_spellings = aliases - declarations.keys()
+    captured = {name: value for name, value in (record.observed or {}).items() if name not in other_spellings}
     undeclared = drop_declared(captured, record.properties)
     if record.provisioned_by == "cc-api":
         # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
+
+    deployed_at = ""
+    if record.deployed_at:
+        deployed_at = record.deployed_at.isoformat()
+    captured_by = "scanner" if record.observed is None else "cdkd"
     return DeploymentSnapshot(
         state_etag=origin.etag,
         identity=identify_resource(record, origin),
-        deployed_at=record.deployed_at.isoformat() if record.deployed_at else "",
+        deployed_at=deployed_at,
         declarations=declarations,
-        parts={digest_value(path): digest_value(content) for path, content in parts},
+        parts=parts,
         observed=encoder.encode({**read, **undeclared}),
-        captured_by="scanner" if record.observed is None else "cdkd",
+        captured_by=captured_by,
         schema_date=get_schema_date(),
         read_formats=get_read_formats(record),
         captured_names=tuple(name for name in declarations if name in record.baseline),
@@ -98,22 +103,22 @@ def select_paths(values: Properties, paths: Sequence[Path]) -> dict[str, Any]:
 
 def merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
     """Merge recursively. Old values win, and empty old maps stay empty."""
-    return {
-        **{name: value for name, value in new.items() if name not in old},
-        **{
-            name: merge_values(new[name], value)
-            if isinstance(value, Mapping) and value and isinstance(new.get(name), Mapping)
-            else value
-            for name, value in old.items()
-        },
-    }
+    merged = {name: value for name, value in new.items() if name not in old}
+    for name, value in old.items():
+        if isinstance(value, Mapping) and value and isinstance(new.get(name), Mapping):
+            merged[name] = merge_values(new[name], value)
+        else:
+            merged[name] = value
+    return merged
 
 
 def replace_captured(observed: Properties | None, path: Path, value: Any, encoder: ValueEncoder) -> Any:
     """Return a capture with another value or list element at `path`."""
-    if isinstance(declared := get_value(encoder.record.properties, path[:-1]), list):
+    declared = get_value(encoder.record.properties, path[:-1])
+    if isinstance(declared, list):
         # A capture omits a list that equals the template.
-        observed = merge_values(encoder.encode(replace_value({}, path[:-1], declared)), observed or {})
+        declared_list = encoder.encode(replace_value({}, path[:-1], declared))
+        observed = merge_values(declared_list, observed or {})
     return replace_element(encoder.record.resource_type, observed, path, value)
 
 
@@ -128,9 +133,11 @@ def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[Path, An
     if not entries:
         return
     if isinstance(declared, Mapping) and prop.shape.properties:
-        yield prop.path, {name: None if index_entries(value) else value for name, value in entries.items()}
+        nested = [name for name, value in entries.items() if index_entries(value)]
+        yield prop.path, {**entries, **dict.fromkeys(nested)}
         for name, value in entries.items():
             yield from _iter_parts(prop.get_child(name), value)
     else:
         yield prop.path, None
-        yield from (((*prop.path, key), value) for key, value in entries.items())
+        for key, value in entries.items():
+            yield (*prop.path, key), value

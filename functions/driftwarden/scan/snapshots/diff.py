@@ -1,11 +1,11 @@
-"""Compares a resource with its snapshot from earlier scans."""
+"""Compares a resource with its snapshot from earlier scans. The package's docstring lists the steps."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
@@ -19,10 +19,10 @@ from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
-from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.absorbed import restore_absorbed
+from driftwarden.scan.snapshots.absorbed import mark_absorbed, restore_absorbed
 from driftwarden.scan.snapshots.acceptances import iter_ended, list_acceptances
 from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
@@ -50,6 +50,10 @@ if TYPE_CHECKING:
     from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
 
+ResourceDiff: TypeAlias = tuple[ResourceScanResult, ResourceSnapshot | None]
+"""A result with the changes since the snapshot, and the snapshot to store, if any."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class SnapshotDiffer:
     """Compares the resources of one stack with their snapshots. `now` is ISO 8601, UTC.
@@ -69,41 +73,51 @@ class SnapshotDiffer:
 
     def diff_all(
         self, results: Sequence[ResourceScanResult], stored: Mapping[str, ResourceSnapshot]
-    ) -> list[tuple[ResourceScanResult, ResourceSnapshot | None]]:
+    ) -> list[ResourceDiff]:
         """Apply `diff` to each result, and check the functions' code. `stored` is keyed by logical id."""
         diffs = [_run_step(self.diff, result, stored.get(result.record.logical_id)) for result in results]
+
+        watched = set()
+        for result, new in diffs:
+            old = stored.get(result.record.logical_id)
+            lasting = new if self.is_scanner else old
+            if self._watches_code(result, lasting):
+                watched.add(result.record.logical_id)
         checks = {name: snapshot.code for name, snapshot in stored.items()}
-        watched = {
-            result.record.logical_id
-            for result, new in diffs
-            if self._watches_code(result, new if self.is_scanner else stored.get(result.record.logical_id))
-        }
         verified = verify_code(self.scanner, [result for result, _ in diffs], checks, watched)
-        return [
-            _run_step(partial(self._finish, snapshot=snapshot), result, stored.get(result.record.logical_id))
-            for result, (_, snapshot) in zip(verified, diffs, strict=True)
-        ]
+
+        finished = []
+        for result, (_, new) in zip(verified, diffs, strict=True):
+            finish = partial(self._finish, snapshot=new)
+            finished.append(_run_step(finish, result, stored.get(result.record.logical_id)))
+        return finished
 
     def _watches_code(self, result: ResourceScanResult, snapshot: ResourceSnapshot | None) -> bool:
         """Return whether the snapshot has the live code's hash, or shows a change that counts as drift."""
-        observed = snapshot.deployment.observed if snapshot and snapshot.deployment else None
         is_reported = any(item.path == (CODE_HASH,) for item in result.differences)
-        is_drift = is_reported and self.scanner.policy.undeclared == "drift"
-        return is_drift or bool(result.code_hash and get_value(observed, (CODE_HASH,)) == result.code_hash)
+        if is_reported and self.scanner.policy.undeclared == "drift":
+            return True
+        if not (result.code_hash and snapshot and snapshot.deployment):
+            return False
+        return bool(get_value(snapshot.deployment.observed, (CODE_HASH,)) == result.code_hash)
 
     def _finish(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
-    ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
+    ) -> ResourceDiff:
         """Check the open findings, and record the code check, ended acceptances and correct values."""
         result = exclude_failure_effects(self.scanner, result, stored, self._list_open_paths(result))
         result, retained = self.findings.check(result)
-        snapshot = snapshot and forget_values(snapshot, retained, result.record)
-        if snapshot and result.code_check:
+        if snapshot is None:
+            return result, None
+
+        snapshot = forget_values(snapshot, retained, result.record)
+        if result.code_check:
             snapshot = record_code(snapshot, result.code_check)
-        if snapshot and snapshot.deployment:
+        if snapshot.deployment:
             result, snapshot = self._end_acceptances(result, snapshot, snapshot.deployment)
-        if not (self.is_scanner and snapshot and result.resolved_baseline):
+        if not (self.is_scanner and result.resolved_baseline):
             return result, snapshot
+
         if self.scanner.state.is_stable:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
             digests = digest_correct_values(result, encoder, self.scanner.context)
@@ -122,9 +136,7 @@ class SnapshotDiffer:
         snapshot = snapshot.model_copy(update={"deployment": deployment})
         return replace(result, ended_acceptances=frozenset(ended)), snapshot
 
-    def diff(
-        self, result: ResourceScanResult, stored: ResourceSnapshot | None
-    ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
+    def diff(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
         """Return the result with the changes since the snapshot, and the snapshot to store.
 
         Values stay as captured, so a change is reported for as long as it persists. The resource is read
@@ -132,49 +144,43 @@ class SnapshotDiffer:
         """
         if result.resolved_baseline is None:
             return self._diff_unread(result, stored)
-        state = self.scanner.state
-        context = self.scanner.context
-        record = state.records[result.record.logical_id]
+        record = self.scanner.state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
+
+        # 1. Decide which values to expect.
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
         edited = self.findings.list_live_paths(result)
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
         trusted = restore_absorbed(deployment, absorbed, result, encoder)
         snapshot, trusted = follow_stack_tags(snapshot, trusted, result.live or {})
-        dated = replace(trusted, schema_date=deployment.schema_date)
-        compare = partial(
-            CaptureComparison, deployment.observed or {}, dated, encoder=encoder, context=context
-        )
-        capture = compare(result)
-        may_have_new_field = deployment.schema_date < get_schema_date() and any(
-            item.source is Source.CAPTURE for item in result.differences
-        )
-        # An outdated batch response must neither report a change nor end an acceptance.
-        has_acceptance = any(
-            item.id not in deployment.ended_acceptances for item in list_acceptances(state, result)
-        )
-        needs_direct_read = result.used_prefetch and (has_acceptance or any(capture.iter_changes()))
-        if trusted != record or may_have_new_field or needs_direct_read:
-            result = self.scanner.scan_resource(dated)
+        expected = replace(trusted, schema_date=deployment.schema_date)
+
+        # 2. Scan the resource again if the first scan expected other values, or may be outdated.
+        captured = deployment.observed or {}
+        capture = CaptureComparison(captured, expected, result, encoder, self.scanner.context)
+        if self._needs_rescan(result, deployment, capture) or trusted != record:
+            result = self.scanner.scan_resource(expected)
             if result.live is None:
                 return result, stored
-            capture = compare(result)
+            capture = CaptureComparison(captured, expected, result, encoder, self.scanner.context)
+
+        # 3. Compare with the stored hashes and the capture.
         tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner, edited)
-        result = replace(result, differences=(*result.differences, *tracker.compare(result)))
-        resource = tracker.excuse_unavailable(result.resource) if self.is_scanner else result.resource
-        result = replace(result, resource=replace(resource, hashed_paths=tuple(tracker.hashed_paths)))
+        result = self._compare_hidden_values(result, tracker)
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
         result, policies = check_hidden_policies(result, snapshot.foreign_policies, encoder, self.scanner)
-        earlier = stored.deployment if stored else None
+        earlier = _get_deployment(stored)
         if self.scanner.records_decisions and earlier and earlier.observed:
             # After a deployment, `capture` has parts of this read, which prove nothing about it.
             result = replace(result, decisions=(*result.decisions, *capture.iter_decisions(earlier.observed)))
         if not self._is_deployed_as_declared(record):
             return result, stored or self._create_snapshot()
-        is_deployed = earlier is not None and earlier.state_etag != state.origin.etag
+
+        # 4. Build the next snapshot. It adopts the confirmed side effects of a deploy.
+        was_deployed = earlier is not None and earlier.state_etag != self.scanner.state.origin.etag
         result, pending, confirmed = self._separate_side_effects(
-            result, snapshot, encoder, is_new=is_deployed
+            result, snapshot, encoder, was_deployed=was_deployed
         )
         observed = capture.update_capture()
         for item in confirmed:
@@ -192,6 +198,29 @@ class SnapshotDiffer:
             }
         )
 
+    def _needs_rescan(
+        self, result: ResourceScanResult, deployment: DeploymentSnapshot, capture: CaptureComparison
+    ) -> bool:
+        # An outdated batch response must neither report a change nor end an acceptance.
+        if result.used_prefetch:
+            acceptances = list_acceptances(self.scanner.state, result)
+            has_acceptance = any(item.id not in deployment.ended_acceptances for item in acceptances)
+            if has_acceptance or any(capture.iter_changes()):
+                return True
+        # A field can differ only because AWS added it after the capture.
+        has_older_schema = deployment.schema_date < get_schema_date()
+        return has_older_schema and any(item.source is Source.CAPTURE for item in result.differences)
+
+    def _compare_hidden_values(
+        self, result: ResourceScanResult, tracker: UnresolvedValueTracker
+    ) -> ResourceScanResult:
+        changes = tracker.compare(result)
+        resource = result.resource
+        if self.is_scanner:
+            resource = tracker.excuse_unavailable(resource)
+        resource = replace(resource, hashed_paths=tuple(tracker.hashed_paths))
+        return replace(result, resource=resource, differences=(*result.differences, *changes))
+
     def _is_deployed_as_declared(self, record: ResourceState) -> bool:
         """Return whether a read can become the snapshot. That includes what a failed deletion left."""
         if operation := self.scanner.state.failed_operation:
@@ -199,20 +228,36 @@ class SnapshotDiffer:
         return self.scanner.state.is_stable
 
     def _separate_side_effects(
-        self, result: ResourceScanResult, snapshot: ResourceSnapshot, encoder: ValueEncoder, *, is_new: bool
+        self,
+        result: ResourceScanResult,
+        snapshot: ResourceSnapshot,
+        encoder: ValueEncoder,
+        *,
+        was_deployed: bool,
     ) -> tuple[ResourceScanResult, SideEffects | None, list[Difference]]:
         """Return the result with side effects suppressed, those to check again, and the confirmed ones."""
         stored = snapshot.side_effects
-        changes = [
-            c for c in result.differences if c in result.snapshot_changes and result.mask_path(c) == c.path
-        ]
-        known = [c for c in changes if stored and record_open_finding(c.path, c, encoder) in stored.changes]
         open_paths = self._list_open_paths(result)
-        new = [c for c in changes if is_new and c not in known and not overlaps(c.path, open_paths)]
-        is_due = (known or new) and self.scanner.state.deployment_started_at
-        if not (is_due and self._checker and (effects := self._checker.check(known, new, stored, encoder))):
+        changes = [item for item in result.differences if item in result.snapshot_changes]
+        changes = [item for item in changes if result.mask_path(item) == item.path]
+        known = []
+        new = []
+        for item in changes:
+            if stored and record_open_finding(item.path, item, encoder) in stored.changes:
+                known.append(item)
+            elif was_deployed and not overlaps(item.path, open_paths):
+                new.append(item)
+
+        effects = None
+        has_candidates = bool(known or new)
+        if has_candidates and self.scanner.state.deployment_started_at and self._side_effect_checker:
+            effects = self._side_effect_checker.check(known, new, stored, encoder)
+        if effects is None:
             return result, None, []
-        found = [c for c in changes if c.path in (change.path for change in effects.changes)]
+
+        # They are confirmed once event history has had the time to show another writer.
+        effect_paths = [change.path for change in effects.changes]
+        found = [item for item in changes if item.path in effect_paths]
         recheck_at = shift_timestamp(effects.seen_at, EVENT_HISTORY_LAG)
         if self.now >= recheck_at:
             remaining = tuple(item for item in result.differences if item not in found)
@@ -220,34 +265,33 @@ class SnapshotDiffer:
         suppression = Suppression(
             kind=SuppressionKind.OTHER_STACK, reason="side effect of the deploy", recheck_at=recheck_at
         )
-        differences = (replace(d, suppression=suppression) if d in found else d for d in result.differences)
+        differences = list(result.differences)
+        for index, item in enumerate(differences):
+            if item in found:
+                differences[index] = replace(item, suppression=suppression)
         return replace(result, differences=tuple(differences)), effects, []
 
     @cached_property
-    def _checker(self) -> SideEffectChecker | None:
+    def _side_effect_checker(self) -> SideEffectChecker | None:
         # Imported lazily: most deployments change no undeclared value.
         from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
-        history = self.history
-        events = self.events
-        if history and events:
-            return SideEffectChecker(self.scanner, history, events, self.now)
+        if self.history and self.events:
+            return SideEffectChecker(self.scanner, self.history, self.events, self.now)
         return None
 
     def _list_open_paths(self, result: ResourceScanResult) -> list[Path]:
         return [finding.path for finding in self.findings.list_open(result.record.logical_id)]
 
-    def _diff_unread(
-        self, result: ResourceScanResult, stored: ResourceSnapshot | None
-    ) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
+    def _diff_unread(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
         """Trust "not found" for an id of uncertain form, if an earlier scan read the resource by that id."""
         record = result.record
         outcome = result.resource.outcome
         if record.is_located_by_output:
             return result, stored  # The earlier scan may have used another output.
-        known = stored.deployment.identity if stored and stored.deployment else ""
+        old = _get_deployment(stored)
         is_uncertain = outcome is Outcome.NOT_SUPPORTED and not record.id_verified
-        if is_uncertain and known == identify_resource(record, self.scanner.state.origin):
+        if is_uncertain and old and old.identity == identify_resource(record, self.scanner.state.origin):
             return self.scanner.scan_resource(replace(record, id_verified=True)), stored
         # After a failed update, the template can name a resource that does not exist yet.
         if outcome is Outcome.DELETED and not self.scanner.state.failed_operation:
@@ -257,20 +301,25 @@ class SnapshotDiffer:
     def _follow_deployment(
         self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
     ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        old = stored.deployment if stored else None
+        """Return the snapshot to continue with, and the resource's current deployment."""
+        record = encoder.record
         origin = self.scanner.state.origin
-        if stored and old and old.read_formats != get_read_formats(encoder.record):
-            unconfirmed = stored.side_effects.changes if stored.side_effects else ()
-            changed = [*self._list_open_paths(result), *(change.path for change in unconfirmed)]
-            old = update_read_formats(
-                old, changed, encoder.encode(read_capture(result, encoder.record)), encoder.record
-            )
-        if stored and old and old.state_etag == origin.etag:
+        if stored is None or stored.deployment is None:
+            return self._create_snapshot(), describe_deployment(encoder, origin, read_capture(result, record))
+
+        old = stored.deployment
+        if old.read_formats != get_read_formats(record):
+            changed = self._list_open_paths(result)
+            if stored.side_effects:
+                changed += [change.path for change in stored.side_effects.changes]
+            old = update_read_formats(old, changed, encoder.encode(read_capture(result, record)), record)
+        if old.state_etag == origin.etag:
             return stored, old
-        new = describe_deployment(encoder, origin, read_capture(result, encoder.record))
-        if stored is None or old is None or old.identity != new.identity:
+
+        new = describe_deployment(encoder, origin, read_capture(result, record))
+        if old.identity != new.identity:  # The resource was replaced.
             return self._create_snapshot(), new
-        change = DeploymentChange(self.findings.list_open(result.record.logical_id), old, new, encoder)
+        change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
         return stored, change.apply(result, self.scanner.context)
 
     def _create_snapshot(self) -> ResourceSnapshot:
@@ -284,44 +333,36 @@ class SnapshotDiffer:
         deployment: DeploymentSnapshot,
         encoder: ValueEncoder,
     ) -> ResourceScanResult:
+        """Add the changes since the capture, except where the scan already reports a difference."""
         open_paths = self._list_open_paths(result)
+        since = snapshot.captured_at
+        differences = [
+            mark_absorbed(item, deployment, open_paths, since, encoder) for item in result.differences
+        ]
+        if self.scanner.policy.undeclared == "ignore":
+            return replace(result, differences=tuple(differences), snapshot_changes=())
 
-        def annotate(item: Difference) -> Difference:
-            if item.kind is Kind.TEMPLATE_MISMATCH:
-                item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
-            is_absorbed = overlaps(item.path, deployment.absorbed_paths) and not item.suppression
-            if is_absorbed and is_hashed(item.expected):
-                item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
-            if not is_absorbed:
-                return item
-            return replace(item, source=Source.SNAPSHOT, since=snapshot.captured_at)
-
-        differences = list(map(annotate, result.differences))
-        changes: tuple[Difference, ...] = ()
-        if self.scanner.policy.undeclared != "ignore":
-            changes = tuple(
-                replace(
-                    item,
-                    kind=Kind.UNDECLARED,
-                    source=Source.SNAPSHOT,
-                    since=snapshot.captured_at,
-                    revertible=False,
-                )
-                for item in found
-            )
-            for item in changes:
-                if not overlaps(item.path, (other.path for other in differences)):
-                    differences.append(item)
+        changes = tuple(
+            replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
+            for item in found
+        )
+        for item in changes:
+            if not overlaps(item.path, (other.path for other in differences)):
+                differences.append(item)
         return replace(result, differences=tuple(differences), snapshot_changes=changes)
 
 
+def _get_deployment(snapshot: ResourceSnapshot | None) -> DeploymentSnapshot | None:
+    if snapshot is None:
+        return None
+    return snapshot.deployment
+
+
 def _run_step(
-    step: Callable[
-        [ResourceScanResult, ResourceSnapshot | None], tuple[ResourceScanResult, ResourceSnapshot | None]
-    ],
+    step: Callable[[ResourceScanResult, ResourceSnapshot | None], ResourceDiff],
     result: ResourceScanResult,
     stored: ResourceSnapshot | None,
-) -> tuple[ResourceScanResult, ResourceSnapshot | None]:
+) -> ResourceDiff:
     """Limit an internal error to its resource, which keeps its stored snapshot."""
     try:
         return step(result, stored)

@@ -64,6 +64,7 @@ def exclude_failure_effects(
     identity = identify_resource(result.record, scanner.state.origin)
     if not (snapshot and snapshot.deployment and snapshot.deployment.identity == identity):
         snapshot = None
+
     finder = _OriginFinder(scanner, operation, result, snapshot, open_paths)
     edits = []
     gaps = list(result.resource.gaps)
@@ -76,6 +77,7 @@ def exclude_failure_effects(
                 gaps.append(Gap(path=result.mask_path(item), reason=_UNCERTAIN))
             case _Origin.CLOUDFORMATION:
                 decisions.append(Decision(item.path, Verdict.EXPLAINED, _RULE))
+
     resource = replace(result.resource, gaps=tuple(gaps))
     if resource.outcome is Outcome.DELETED and gaps:
         cause = NotComparedCause.UNRESOLVED_TOKEN
@@ -136,6 +138,7 @@ class _OriginFinder:
         return _Origin.EDIT
 
     def _may_have_other_id(self) -> bool:
+        """Return whether the id comes from properties that the failed operation may not have applied."""
         record = self.result.record
         if self._name not in self.operation.uncertain or record.physical_id == record.source_id:
             return False
@@ -148,6 +151,7 @@ class _OriginFinder:
         return not self._is_recorded()
 
     def _is_recorded(self) -> bool:
+        """Return whether the stack's events show each version that the resource may have."""
         return all(self._name in version.recorded for version in self.operation.load_versions())
 
     @cached_property

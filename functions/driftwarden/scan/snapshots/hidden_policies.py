@@ -40,32 +40,53 @@ def check_hidden_policies(
     scanner: ResourceScanner,
 ) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
     """Return the result with the unchanged policies suppressed, and the entries to store."""
-    # A hash outlives its policy, so that deleting the policy does not make its next document the first.
     differences = list(result.differences)
+    # A hash outlives its policy, so that deleting the policy does not make its next document the first.
     entries = {key: old for key, old in stored.items() if old.expected}
     for index, item in enumerate(differences):
-        if item.is_expected or not (statements := _list_statements(item.live)):
+        if item.is_expected or not _list_statements(item.live):
             continue
-        old = stored.get(key := digest_value(result.mask_path(item)))
-        revision = _find_revision(item, result, scanner.context)
-        current = encoder.hash(statements, is_secret=True) if revision else None
-        if old and old.revision and revision == _DEPLOYING:
-            revision = old.revision
-        is_expected = old is None or old.expected == current
-        is_updated = old and old.revision not in ("", revision)
-        if current and (
-            is_expected or (is_updated and not DifferenceRater(scanner).is_critical(result, item))
-        ):
-            entries[key] = ForeignPolicySnapshot(expected=current, revision=revision)
+        key = digest_value(result.mask_path(item))
+        old = stored.get(key)
+        if trusted := _build_trusted_entry(item, old, result, encoder, scanner):
+            entries[key] = trusted
             suppression = Suppression(
                 kind=SuppressionKind.OTHER_STACK, by=f"stack {item.owner_stack}", reason=_REASON
             )
             differences[index] = replace(item, suppression=suppression, is_foreign=NO, owner_stack="")
         elif not item.is_foreign.awaits_deployment:
-            entries[key] = ForeignPolicySnapshot(expected=old.expected if old else "")
+            # The policy is a finding. Without a revision, no later deploy can explain it.
+            earlier = old or ForeignPolicySnapshot()
+            entries[key] = ForeignPolicySnapshot(expected=earlier.expected)
         elif old:
             entries[key] = old
     return replace(result, differences=tuple(differences)), entries
+
+
+def _build_trusted_entry(
+    item: Difference,
+    old: ForeignPolicySnapshot | None,
+    result: ResourceScanResult,
+    encoder: ValueEncoder,
+    scanner: ResourceScanner,
+) -> ForeignPolicySnapshot | None:
+    """Return the entry to store if the live policy is taken to be the other stack's, or else None."""
+    revision = _find_revision(item, result, scanner.context)
+    if not revision:
+        return None
+    live_hash = encoder.hash(_list_statements(item.live), is_secret=True)
+    if not live_hash:
+        return None
+    if old and old.revision and revision == _DEPLOYING:
+        revision = old.revision
+
+    entry = ForeignPolicySnapshot(expected=live_hash, revision=revision)
+    if old is None or old.expected == live_hash:
+        return entry
+    was_deployed = old.revision not in ("", revision)
+    if was_deployed and not DifferenceRater(scanner).is_critical(result, item):
+        return entry
+    return None
 
 
 def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
@@ -75,26 +96,31 @@ def _find_revision(item: Difference, result: ResourceScanResult, context: Compar
     for other in find_foreign_attachments(result.record, str(item.path[0]), context.other_stacks):
         declared = _list_statements(other.properties)
         is_owner = format_stack_name(other.stack) == item.owner_stack
-        if (
-            is_owner
-            and declared
-            and _count_wildcards(_list_statements(item.live)) <= _count_wildcards(declared)
-        ):
+        if not (is_owner and declared):
+            continue
+        if _count_wildcards(_list_statements(item.live)) <= _count_wildcards(declared):
             return other.stack_revision or _DEPLOYING
     return ""
 
 
 def _list_statements(value: Any) -> list[Any]:
-    documents = filter(is_policy, map(try_parse_json, iter_nodes(value)))
-    return [item for found in documents for item in list_or_empty(found["Statement"]) or [found["Statement"]]]
+    """List the statements of all policy documents in a value."""
+    statements: list[Any] = []
+    for node in iter_nodes(value):
+        document = try_parse_json(node)
+        if is_policy(document):
+            statements += list_or_empty(document["Statement"]) or [document["Statement"]]
+    return statements
 
 
 def _count_wildcards(statements: list[Any]) -> Counter[tuple[str, str]]:
     """Count the values that stand for all actions of a service, all resources or all principals."""
-    return Counter(
-        (name, text)
-        for statement in statements
-        for name, value in (statement.items() if isinstance(statement, Mapping) else ())
-        for text in iter_strings(value)
-        if text.rpartition(":")[2] == "*"
-    )
+    counts: Counter[tuple[str, str]] = Counter()
+    for statement in statements:
+        if not isinstance(statement, Mapping):
+            continue
+        for name, value in statement.items():
+            for text in iter_strings(value):
+                if text == "*" or text.endswith(":*"):
+                    counts[name, text] += 1
+    return counts

@@ -58,12 +58,12 @@ class SnapshotReader:
         """
         stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         key = build_snapshot_key(stack)
-        stored = self.bucket.get(key)
+        body = self.bucket.get_body(key)
         name = format_stack_name(scanner.state.ref)
         uri = format_s3_uri(self.bucket.name, key)
         hashes = SecretHashes(scanner, self.bucket, self.key_clients)
         try:
-            snapshot: StackSnapshot | None = StackSnapshot.parse(stored[0] if stored else b"")
+            snapshot: StackSnapshot | None = StackSnapshot.parse(body or b"")
         except InvalidObjectError as error:
             if error.is_newer:
                 self.warn(f"{uri} {error}. {NOT_CHECKED} Nothing is removed from stack {name}.")
@@ -71,36 +71,41 @@ class SnapshotReader:
                 hashes.mask_unchecked(results)
                 return [replace(result, removal_blocker=blocker) for result in results]
             snapshot = parse_snapshot(self.bucket.get_body(build_snapshot_backup_key(stack)))
-        get_key = cache(lambda: self._load_key(snapshot.encrypted_key if snapshot else "", stack))
+
+        get_key = cache(lambda: self._load_key(snapshot, stack))
         hashes.load(snapshot, get_key)
         hasher = create_hasher(get_key)
         history = load_history(self.bucket, stack).record
-        checker = OpenFindingChecker(
-            scanner, history.list_live_findings(), hasher, snapshot.id if snapshot else ""
-        )
+        known = history.list_live_findings()
+
         if snapshot is None:
-            results = checker.check_all(results)
-            problem = "is malformed" if stored else "does not exist, or you may not read it"
+            results = OpenFindingChecker(scanner, known, hasher, "").check_all(results)
+            problem = "is malformed"
+            if body is None:
+                problem = "does not exist, or you may not read it"
             self.warn(f"no snapshot of stack {name}: {uri} {problem}. {NOT_CHECKED}")
         else:
+            events = None
+            if self.open_events:
+                events = self.open_events(scanner.access.clients)
             differ = SnapshotDiffer(
                 scanner=scanner,
                 hasher=hasher,
                 now=format_timestamp(datetime.now(UTC)),
-                findings=checker,
+                findings=OpenFindingChecker(scanner, known, hasher, snapshot.id),
                 history=history,
-                events=self.open_events(scanner.access.clients) if self.open_events else None,
+                events=events,
             )
             resources = follow_resources(snapshot.resources, scanner.state)
             results = [result for result, _ in differ.diff_all(results, resources)]
         hashes.mask_unchecked(results)
         return results
 
-    def _load_key(self, encrypted_key: str, stack: StackId) -> bytes | None:
+    def _load_key(self, snapshot: StackSnapshot | None, stack: StackId) -> bytes | None:
+        if snapshot is None or not snapshot.encrypted_key:
+            return None
         try:
-            if not encrypted_key:
-                return None
-            return decrypt_key(self.key_clients, stack, encrypted_key)
+            return decrypt_key(self.key_clients, stack, snapshot.encrypted_key)
         except AWS_ERRORS as error:
             self.warn(
                 f"secret values were not compared with the snapshot of stack {stack.name} "

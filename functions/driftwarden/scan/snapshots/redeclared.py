@@ -1,4 +1,8 @@
-"""Keeps a finding open when a deploy changes its declaration but leaves its live value."""
+"""Keeps a finding open when a deploy changes its declaration but leaves its live value.
+
+Suppose that someone edits a timeout, and the next deploy removes the timeout from the template. If AWS keeps
+the edited value, the new capture has it. The finding's digests identify it there, so it is not expected.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +23,16 @@ def record_open_finding(path: Path, difference: Difference, encoder: ValueEncode
     """Summarize a difference without its secrets. `path` is its redacted path."""
     expected = difference.expected
     live = difference.live
-    values = (
-        [item for item in live if item not in list_or_empty(expected)] if isinstance(live, list) else [live]
-    )
-    is_plain = type(expected) in (str, int, float, bool) and expected == mask_value(
-        difference.path, expected, encoder.baseline, encoder.record
-    )
-    digests = tuple(
-        encoder.digest(difference.path, [item] if isinstance(live, list) else item) for item in values
-    )
-    return OpenFinding(path=path, digests=digests, expected=expected if is_plain else None)
+    if isinstance(live, list):
+        unexpected = [item for item in live if item not in list_or_empty(expected)]
+        digests = tuple(encoder.digest(difference.path, [item]) for item in unexpected)
+    else:
+        digests = (encoder.digest(difference.path, live),)
+
+    is_scalar = type(expected) in (str, int, float, bool)
+    if not is_scalar or expected != mask_value(difference.path, expected, encoder.baseline, encoder.record):
+        expected = None
+    return OpenFinding(path=path, digests=digests, expected=expected)
 
 
 def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEncoder) -> Any:
@@ -36,13 +40,15 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
     path = finding.path
     if isinstance(captured, list):
         return [item for item in captured if encoder.digest(path, [item]) not in finding.digests]
-    if (
-        encoder.digest(path, get_element(encoder.record.resource_type, encoder.record.baseline, path))
-        not in finding.digests
-    ):
+    record = encoder.record
+    value = get_element(record.resource_type, record.baseline, path)
+    if encoder.digest(path, value) not in finding.digests:
         return captured
-    default = _get_default(encoder.record, path)
-    prop, parent = (get_property(encoder.record.resource_type, steps) for steps in (path, path[:-1]))
+
+    # The capture has the reported value, so find another one to expect.
+    default = _get_default(record, path)
+    prop = get_property(record.resource_type, path)
+    parent = get_property(record.resource_type, path[:-1])
     if default is not ABSENT or prop.free or has_elements(parent) or isinstance(captured, Mapping):
         return default
     if captured in ("", False):
@@ -66,9 +72,10 @@ def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, enc
 
 def _get_default(record: ResourceState, path: Path) -> Any:
     """Return the value that a template implies by omitting `path`, or ABSENT if it is unknown."""
-    prop, top = (get_property(record.resource_type, steps) for steps in (path, path[:1]))
+    prop = get_property(record.resource_type, path)
+    top_level_default = get_property(record.resource_type, path[:1]).get_default(resource=record.baseline)
     candidates = (
-        get_element(record.resource_type, {path[0]: top.get_default(resource=record.baseline)}, path),
+        get_element(record.resource_type, {path[0]: top_level_default}, path),
         prop.get_default(get_value(record.baseline, path[:-1])),
         prop.declaration.reset_value,
     )

@@ -39,26 +39,32 @@ class SecretHashes:
         self._redactor = scanner.resolver.redactor
         self._bucket = bucket
         self._clients = key_clients
-        has_secrets = any(map(may_contain_secrets, scanner.state.records.values()))
         # The lengths of the secrets that cannot be searched for. Until a snapshot is loaded, any is possible.
-        self._unchecked = {MIN_SECRET_LENGTH} if has_secrets else set()
+        self._unchecked_lengths: set[int] = set()
+        if any(map(may_contain_secrets, scanner.state.records.values())):
+            self._unchecked_lengths.add(MIN_SECRET_LENGTH)
 
     def load(self, snapshot: StackSnapshot | None, get_key: Callable[[], bytes | None]) -> None:
         """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
-        self._unchecked = set(map(get_secret_length, snapshot.secrets if snapshot else ()))
-        if snapshot and snapshot.secrets and (key := get_key()):
-            self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
-            self._unchecked = set()
+        self._unchecked_lengths = set()
+        if snapshot and snapshot.secrets:
+            # Set first, because `get_key` can raise.
+            self._unchecked_lengths = set(map(get_secret_length, snapshot.secrets))
+            if key := get_key():
+                self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
+                self._unchecked_lengths = set()
+
         state = self._scanner.state
-        if (source := ("hashes", state.ref.root)) in self._redactor.sources:
+        source = ("hashes", state.ref.root)
+        if source in self._redactor.sources:
             return
         try:
             for ref in list_relatives(state):
                 self._load_relative(StackId.from_ref(ref, self._scanner.access.clients.account_id))
         except (PublishError, StateError, *AWS_ERRORS) as error:
             log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
-            self._unchecked.add(MIN_SECRET_LENGTH)
-        if not self._unchecked:
+            self._unchecked_lengths.add(MIN_SECRET_LENGTH)
+        if not self._unchecked_lengths:
             self._redactor.sources.add(source)
 
     def _load_relative(self, stack: StackId) -> None:
@@ -69,14 +75,17 @@ class SecretHashes:
 
     def mask_unchecked(self, results: Sequence[ResourceScanResult]) -> None:
         """If hashes or their key were unavailable, mask each differing text that could hold a secret."""
-        for result in results if self._unchecked else ():
+        if not self._unchecked_lengths:
+            return
+        for result in results:
             declared = set(iter_strings(result.record.baseline))
             for item in result.differences:
                 keys = [key for key in item.path[1:] if isinstance(key, str)]
                 for text in {*keys, *iter_strings([item.expected, item.live])} - declared:
                     # A path identifies its finding, so it is masked only for a text of exactly that length.
                     is_in_path = any(text in key for key in keys)
-                    if len(text) in self._unchecked or (len(text) > min(self._unchecked) and not is_in_path):
+                    may_contain_secret = len(text) > min(self._unchecked_lengths) and not is_in_path
+                    if len(text) in self._unchecked_lengths or may_contain_secret:
                         self._redactor.add_no_echo(text)
 
     def update(
@@ -86,14 +95,21 @@ class SecretHashes:
         get_key: Callable[[], bytes | None],
     ) -> tuple[str, ...]:
         """Return the hashes to store. Beyond the limit, those that were live longest ago are dropped."""
-        parts = {
-            part for result in results for value in result.secret_values for part in split_secret(value, "")
-        }
+        parts: set[str] = set()
+        for result in results:
+            for value in result.secret_values:
+                parts.update(split_secret(value, ""))
         secrets = [part for part in parts - {MASK} if self._redactor.redact(part) == MASKED_VALUE]
-        key = get_key() if secrets else None
-        current = sorted(hash_secret(key, secret) for secret in secrets) if key else []
-        entries = stored if set(current) <= set(stored) else dict.fromkeys((*current, *stored))
-        return tuple(entries)[:MAX_SECRET_HASHES]
+
+        entries = tuple(stored)
+        if secrets:
+            key = get_key()
+            if key:
+                current = sorted(hash_secret(key, secret) for secret in secrets)
+                # Keep the order if nothing is new, so that the snapshot need not be written.
+                if not set(current) <= set(stored):
+                    entries = tuple(dict.fromkeys((*current, *stored)))
+        return entries[:MAX_SECRET_HASHES]
 
 
 def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: Any) -> bytes:

@@ -78,11 +78,17 @@ class SideEffectChecker:
         """
         resource = encoder.record
         try:
-            known, new = ([c for c in group if self._is_eligible(resource, c)] for group in (known, new))
-            extended = self._add_deployment(resource, stored) if new else None
-            effects, changes = (extended, [*known, *new]) if extended else (stored, known)
+            changes = [change for change in known if self._is_eligible(resource, change)]
+            new_changes = [change for change in new if self._is_eligible(resource, change)]
+            extended = None
+            if new_changes:
+                extended = self._add_deployment(resource, stored)
+            if extended:
+                changes += new_changes
+            effects = extended or stored
             if not (effects and changes):
                 return None
+
             start = shift_timestamp(effects.since, -_APPLY_TIME)
             # The scan that stored them has read the window, except for the events that arrived later.
             if not extended:
@@ -92,21 +98,26 @@ class SideEffectChecker:
         except (EventHistoryError, PublishError) as error:
             log.warning("Possible side effects on %s count as drift: %s", resource.logical_id, error)
             return None
+
         recorded = tuple(record_open_finding(change.path, change, encoder) for change in changes)
         return effects.model_copy(update={"changes": recorded})
 
     def _add_deployment(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
         """Extend the window to this scan. Return None if it does not start before the last deployment."""
         state = self._state
-        start = self._state.deployment_started_at
-        since = stored.since if stored else self._history.get_read_time(resource.logical_id)
-        operation = StackOperation(
-            start=start, end=state.origin.last_modified or start, role=state.deployment_role
-        )
-        operations = (*(stored.operations if stored else ()), operation)
-        if "" < since <= start:
-            return SideEffects(since=since, seen_at=self._now, operations=operations)
-        return None
+        start = state.deployment_started_at
+        if stored:
+            since = stored.since
+            earlier = stored.operations
+        else:
+            since = self._history.get_read_time(resource.logical_id)
+            earlier = ()
+        if not since or since > start:
+            return None
+
+        end = state.origin.last_modified or start
+        operation = StackOperation(start=start, end=end, role=state.deployment_role)
+        return SideEffects(since=since, seen_at=self._now, operations=(*earlier, operation))
 
     @cached_property
     def _index(self) -> ResourceIndex:
@@ -116,10 +127,9 @@ class SideEffectChecker:
         """Exclude code, values that cannot be rated, and unsafe values."""
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False
-        level, opposite = (
-            self._classifier.classify(item, resource.resource_type, resource.properties).level
-            for item in (change, replace(change, expected=change.live, live=change.expected))
-        )
+        undo = replace(change, expected=change.live, live=change.expected)
+        level = self._classifier.classify(change, resource.resource_type, resource.properties).level
+        opposite = self._classifier.classify(undo, resource.resource_type, resource.properties).level
         # Replacing a parameter group is high in both directions. Turning a protection back on is low.
         is_weaker = level is SeverityLevel.HIGH and opposite is SeverityLevel.LOW
         return not (is_weaker or level is SeverityLevel.CRITICAL)
@@ -127,13 +137,18 @@ class SideEffectChecker:
     def _has_other_writer(
         self, resource: ResourceState, changes: Sequence[Difference], effects: SideEffects, window: Window
     ) -> bool:
+        """Return whether a write that is no part of the deploys may have made one of the changes."""
         records = self._list_writes(resource.resource_type, window)
         own = [entry for entry in self._index.resources if entry.logical_id == resource.logical_id]
         callers = self._list_callers(effects)
         properties = {str(c.path[0]).lower() for c in changes}
         # A request can name only a part, as when an instance gets a group through its network interface.
-        new_ids = {text for c in changes for text in iter_strings(c.live) if classify_id(text) == "hex"}
-        for record in (record for record in records if is_service_write(record, resource.resource_type)):
+        live_texts = iter_strings([change.live for change in changes])
+        new_ids = {text for text in live_texts if classify_id(text) == "hex"}
+
+        for record in records:
+            if not is_service_write(record, resource.resource_type):
+                continue
             references = get_resource_references(record)
             texts = list(map(unquote, iter_strings(references)))
             is_named = any(entry.is_named(hash_mentioned_identifiers(texts)) for entry in own)
@@ -154,16 +169,19 @@ class SideEffectChecker:
 
     def _list_callers(self, effects: SideEffects) -> set[str]:
         """Return the ARNs of the sessions that updated this stack without a service role."""
-        names = {self._state.origin.stack_arn, *self._state.origin.stack_arn.split("/")[1:2]}
-        windows = (_get_window(operation) for operation in effects.operations if not operation.role)
+        stack_arn = self._state.origin.stack_arn
+        names = {stack_arn, *stack_arn.split("/")[1:2]}  # The ARN ends with `stack/NAME/ID`.
         seen = shift_timestamp(effects.seen_at)
-        return {
-            str(get_value(record, ("userIdentity", "arn")))
-            for start, end in windows
-            for record in self._list_writes("AWS::CloudFormation::Stack", (start, min(end, seen)))
-            if record.get("eventName") in ("UpdateStack", "ExecuteChangeSet")
-            and str(get_value(record, ("requestParameters", "stackName"))) in names
-        }
+        callers = set()
+        for operation in effects.operations:
+            if operation.role:
+                continue
+            start, end = _get_window(operation)
+            for record in self._list_writes("AWS::CloudFormation::Stack", (start, min(end, seen))):
+                is_update = record.get("eventName") in ("UpdateStack", "ExecuteChangeSet")
+                if is_update and str(get_value(record, ("requestParameters", "stackName"))) in names:
+                    callers.add(str(get_value(record, ("userIdentity", "arn"))))
+        return callers
 
 
 def _get_window(operation: StackOperation) -> Window:

@@ -69,10 +69,11 @@ class SnapshotStore:
         self._kms_key = key
         self._etag: str | None = None
         self._primary: StackSnapshot | None = None
-        self._before: StackSnapshot | None = None
-        self._after: StackSnapshot | None = None
+        self._before: StackSnapshot | None = None  # The primary object, or else its backup.
+        self._after: StackSnapshot | None = None  # What `save` writes.
         self._invalid: dict[str, InvalidObjectError] = {}
-        self._has_backup = self._is_complete = False
+        self._has_backup = False
+        self._is_complete = False
         self._data_key = ""
         self.problem = ""
         self.unsaved: Sequence[TrackedFinding] = ()
@@ -104,8 +105,8 @@ class SnapshotStore:
             hashes.load(self._before, lambda: self._key)
             if self._before is None:
                 read_relatives(scanner)  # They may have no snapshot either.
-            stored = follow_resources(self._before.resources if self._before else {}, state)
-            snapshot_id = (self._before and self._before.id) or uuid4().hex
+            stored = follow_resources(self._before_or_empty.resources, state)
+            snapshot_id = self._before_or_empty.id or uuid4().hex
             checker = OpenFindingChecker(scanner, known, hash_if_possible, snapshot_id)
             differ = SnapshotDiffer(
                 scanner=scanner,
@@ -117,7 +118,7 @@ class SnapshotStore:
                 is_scanner=True,
             )
             diffs = differ.diff_all(results, stored)
-            secrets = hashes.update(self._before.secrets if self._before else (), results, lambda: self._key)
+            secrets = hashes.update(self._before_or_empty.secrets, results, lambda: self._key)
         except PublishError as error:
             self.problem = f"undeclared values were not compared with the snapshot: {error}"
             checker = OpenFindingChecker(scanner, known, hash_if_possible, None)
@@ -127,35 +128,47 @@ class SnapshotStore:
             hashes.mask_unchecked(results)
             return results
         self.ends = checker.ends
-        hashes.mask_unchecked([result for result, _ in diffs])
-        resources = {**stored, **{result.record.logical_id: snapshot for result, snapshot in diffs}}
+        compared = [result for result, _ in diffs]
+        hashes.mask_unchecked(compared)
+
+        updated = {result.record.logical_id: snapshot for result, snapshot in diffs}
+        resources = {}
+        for name, snapshot in (stored | updated).items():
+            may_exist = name in state.records or bool(state.unreadable)
+            if snapshot and may_exist:
+                resources[name] = snapshot
         self._after = StackSnapshot(
             id=snapshot_id,
             stack=state.ref.name,
             region=state.ref.region,
-            encrypted_key=self._data_key or (self._before.encrypted_key if self._before else ""),
+            encrypted_key=self._data_key or self._before_or_empty.encrypted_key,
             secrets=secrets,
-            resources={
-                name: snapshot
-                for name, snapshot in resources.items()
-                if snapshot and (name in state.records or state.unreadable)
-            },
+            resources=resources,
         ).keep_unknown_fields(self._before)
         # Without the history, a new capture may have absorbed an open finding.
         self._is_complete = history is not None
-        return [result for result, _ in diffs]
+        return compared
+
+    @property
+    def _before_or_empty(self) -> StackSnapshot:
+        return self._before or StackSnapshot(stack="", region="", resources={})
 
     def _drop_ended(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
     ) -> ResourceScanResult:
         """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
         name = result.record.logical_id
-        resources = self._before.resources if self._before else {}
-        ended = old.deployment.ended_acceptances if (old := resources.get(name)) and old.deployment else ()
-        opened = {f.path: f.timeline.first_seen for f in known if f.is_open and f.logical_id == name}
-        acceptances = list_acceptances(state, result)
-        older = (a.id for a in acceptances if a.accepted_at < opened.get(format_path(a.path), ""))
-        return replace(result, ended_acceptances=frozenset((*ended, *older)))
+        ended: set[str] = set()
+        old = self._before_or_empty.resources.get(name)
+        if old and old.deployment:
+            ended.update(old.deployment.ended_acceptances)
+
+        open_findings = [finding for finding in known if finding.is_open and finding.logical_id == name]
+        opened_at = {finding.path: finding.timeline.first_seen for finding in open_findings}
+        for acceptance in list_acceptances(state, result):
+            if acceptance.accepted_at < opened_at.get(format_path(acceptance.path), ""):
+                ended.add(acceptance.id)
+        return replace(result, ended_acceptances=frozenset(ended))
 
     def report_integrity(self, report: StackReport) -> StackReport:
         """Return the report with the snapshot's id, or with a warning if it could not be compared.
@@ -164,7 +177,10 @@ class SnapshotStore:
         """
         if self.problem:
             report = replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
-        report = replace(report, snapshot_id=self._after.id if self._after else "")
+        snapshot_id = ""
+        if self._after:
+            snapshot_id = self._after.id
+        report = replace(report, snapshot_id=snapshot_id)
         messages = [self._preserve(key, error) for key, error in self._invalid.items()]
         return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
 
@@ -210,10 +226,12 @@ class SnapshotStore:
     def _load(self) -> None:
         body, self._etag = self.bucket.get(build_snapshot_key(self._stack)) or (None, None)
         self._primary = self._parse(build_snapshot_key(self._stack), body)
+
         backup_key = build_snapshot_backup_key(self._stack)
         backup_body = self.bucket.get_body(backup_key)
-        is_copy = self._primary and backup_body == body
-        backup = self._primary if is_copy else self._parse(backup_key, backup_body)
+        backup = self._primary
+        if self._primary is None or backup_body != body:
+            backup = self._parse(backup_key, backup_body)
         self._before = self._primary or backup
         self._has_backup = backup is not None
 
@@ -239,7 +257,7 @@ class SnapshotStore:
     @cached_property
     def _key(self) -> bytes | None:
         """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
-        encrypted_key = self._before.encrypted_key if self._before else ""
+        encrypted_key = self._before_or_empty.encrypted_key
         if self._kms_key is None:
             if encrypted_key:
                 raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
@@ -251,8 +269,7 @@ class SnapshotStore:
         except AWS_ERRORS as error:
             raise PublishError(
                 f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
-                f"Check that the role "
-                f"may use {self._kms_key}."
+                f"Check that the role may use {self._kms_key}."
             ) from error
 
     def _generate_data_key(self, kms_key: str) -> bytes:

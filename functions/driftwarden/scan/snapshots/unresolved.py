@@ -108,6 +108,7 @@ class UnresolvedValueTracker:
         found = []
         keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
         unclaimed = self._stored.keys() - keys.values()
+
         for path, value in tracked.items():
             key = keys[path]
             live = value.change.live
@@ -121,9 +122,10 @@ class UnresolvedValueTracker:
             elif _has_live_value(value) or (old and _is_removed(value, result)):
                 if old and self._is_replaced(old, value, result, is_known=not overlaps(path, unknown)):
                     old = None
-                found.append(self._track(key, old, value))
+                if difference := self._track(key, old, value):
+                    found.append(difference)
             self._is_watched.setdefault(path, path in self.hashed_paths)
-        return list(filter(None, found))
+        return found
 
     def excuse_unavailable(self, resource: ResourceResult) -> ResourceResult:
         """Return the result in which a denied or deleted reference is no fixable gap if it has a hash."""
@@ -131,14 +133,18 @@ class UnresolvedValueTracker:
         def is_watched(path: Path) -> bool:
             # A gap has list indexes where a hash has the keys of elements.
             start = tuple(takewhile(lambda step: isinstance(step, str), path))
-            return {flag for other, flag in self._is_watched.items() if overlaps(start, [other])} == {True}
+            flags = [flag for other, flag in self._is_watched.items() if overlaps(start, [other])]
+            return bool(flags) and all(flags)
 
         baseline = self._encoder.baseline
         excused = [gap for gap in baseline.gaps if gap.path in baseline.unavailable and is_watched(gap.path)]
-        gaps = tuple(replace(gap, fixable=False) if gap in excused else gap for gap in resource.gaps)
+        gaps = list(resource.gaps)
+        for index, gap in enumerate(gaps):
+            if gap in excused:
+                gaps[index] = replace(gap, fixable=False)
         if excused and not any(gap.fixable for gap in gaps):
             resource = replace(resource, cause=NotComparedCause.UNRESOLVED_TOKEN)
-        return replace(resource, gaps=gaps)
+        return replace(resource, gaps=tuple(gaps))
 
     @cached_property
     def _revision(self) -> str:
@@ -153,9 +159,12 @@ class UnresolvedValueTracker:
             offline = resolve_baseline(self._offline_record, self._scanner.state, OfflineResolver())
             tracked = self._index_unresolved(result, offline.values)
             tracked |= {path: item for path, item in unknown.items() if not overlaps(path, tracked)}
+
         spec = get_declaration(self._record.resource_type)
+        if spec is None:
+            return tracked
         declared = self._record.properties
-        for expansion in spec.expansions if spec else ():
+        for expansion in spec.expansions:
             if not declared.keys().isdisjoint(expansion.s3_sources):
                 defined = {name: UNKNOWN for name in expansion.targets if name not in declared}
                 tracked = self._index_unresolved(result, defined) | tracked
@@ -168,7 +177,8 @@ class UnresolvedValueTracker:
         differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
         found = {}
         for path, expected, live in _iter_unresolved(differ, differ.root, values, result.live):
-            matched, declared = ({*_iter_matched(expected, side)} for side in (live, expected))
+            matched = set(_iter_matched(expected, live))
+            declared = set(_iter_matched(expected, expected))
             change = Difference(path=path, expected=expected, live=live)
             found[path] = _HiddenValue(change, sorted(matched), sorted(matched - declared))
         return found
@@ -202,6 +212,7 @@ class UnresolvedValueTracker:
         return sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
 
     def _track(self, key: str, old: UnresolvedSnapshot | None, value: _HiddenValue) -> Difference | None:
+        """Store the hash of a value under `key`. Return a difference if `old` expects another value."""
         path = value.change.path
         live = value.change.live
         encoder = self._encoder
@@ -215,31 +226,41 @@ class UnresolvedValueTracker:
         self._is_watched[path] = True
         if not old and overlaps(path, self._edited):
             return None  # The finding has a hash of the value.
-        changed = old if old and not self._matches(old.expected, value) else None
-        entry = self.entries[key] = UnresolvedSnapshot(
-            expected=changed.expected if changed else current,
+
+        entry = UnresolvedSnapshot(
+            expected=current,
             last_seen=current,
-            since=old.since if old else self._now,
-            declaration=changed.declaration if changed else declaration,
+            since=self._now,
+            declaration=declaration,
             deployed_at=self._deployed_at,
             revision=self._revision,
-            is_unverified=bool(
-                changed and (changed.is_unverified or changed.deployed_at != self._deployed_at)
-            ),
+            is_unverified=False,
             read_format=self._sum_read_formats(path),
         )
-        self.hashed_paths += [path] if old else []
-        if not changed:
+        if old:
+            entry = entry.model_copy(update={"since": old.since})
+            self.hashed_paths.append(path)
+        if old is None or self._matches(old.expected, value):
+            self.entries[key] = entry
             return None
-        declared = get_element(self._record.resource_type, encoder.baseline.display_values, path)
+
+        # The value changed, and the earlier one stays expected.
+        is_unverified = old.is_unverified or old.deployed_at != self._deployed_at
+        self.entries[key] = entry.model_copy(
+            update={"expected": old.expected, "declaration": old.declaration, "is_unverified": is_unverified}
+        )
+        expected = get_element(self._record.resource_type, encoder.baseline.display_values, path)
+        if is_secret:
+            expected = MASK
+            live = encoder.hash(value.matched, is_secret=True)
         return Difference(
             path=path,
-            expected=MASK if is_secret else declared,
-            live=encoder.hash(value.matched, is_secret=True) if is_secret else live,
+            expected=expected,
+            live=live,
             source=Source.SNAPSHOT,
             since=entry.since,
             revertible=False,
-            is_unverified=entry.is_unverified,
+            is_unverified=is_unverified,
             unhashed=value.change,
         )
 
@@ -285,14 +306,21 @@ def _iter_elements(
     for key, item in expected.items():
         if MASK not in key and contains_unknown(item):
             yield (*prop.path, key), item, live.get(key, ABSENT)
-    if unnamed := [item for key, item in expected.items() if MASK in key]:
-        extra = differ.remove_sibling_values(
-            prop, [], [item for key, item in live.items() if key not in expected]
-        )
-        matches = [
-            item for item in extra if any(differ.is_equivalent(prop.element, u, item) for u in unnamed)
-        ]
-        yield prop.path, unnamed, matches if len(matches) == len(unnamed) else ABSENT
+
+    # An element with an unknown key is found by its other fields.
+    unnamed = [item for key, item in expected.items() if MASK in key]
+    if not unnamed:
+        return
+    extra = [item for key, item in live.items() if key not in expected]
+    matches = [
+        item
+        for item in differ.remove_sibling_values(prop, [], extra)
+        if any(differ.is_equivalent(prop.element, declared, item) for declared in unnamed)
+    ]
+    if len(matches) == len(unnamed):
+        yield prop.path, unnamed, matches
+    else:
+        yield prop.path, unnamed, ABSENT
 
 
 def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
@@ -301,12 +329,16 @@ def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
         return
     live = try_parse_json(live)
     if isinstance(live, list):
-        yield from (text for item in live for text in _iter_matched(expected, item))
+        for item in live:
+            yield from _iter_matched(expected, item)
     elif isinstance(expected, list):
-        yield from (text for item in expected for text in _iter_matched(item, live))
+        for item in expected:
+            yield from _iter_matched(item, live)
     elif isinstance(live, Mapping):
         for name, item in live.items():
-            inner = expected.get(name) if isinstance(expected, Mapping) else UNKNOWN
+            inner: Any = UNKNOWN
+            if isinstance(expected, Mapping):
+                inner = expected.get(name)
             yield from (f"{name}={text}" for text in _iter_matched(inner, item))
     else:
         yield str(live)

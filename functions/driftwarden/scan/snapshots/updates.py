@@ -47,26 +47,34 @@ def follow_stack_tags(
 ) -> tuple[ResourceSnapshot, ResourceState]:
     """Record the live stack tags, and declare those that the resource lost although the stack has them."""
     present = list_live_stack_tags(record, live)
-    removed = sorted(tag for tag in set(snapshot.stack_tags) - present if tag[1] in record.stack_tags)
+    missing = set(snapshot.stack_tags) - present
+    removed = sorted((name, key) for name, key in missing if key in record.stack_tags)
     snapshot = snapshot.model_copy(update={"stack_tags": tuple(sorted([*present, *removed]))})
-    return snapshot, replace(record, properties=add_stack_tags(record, removed)) if removed else record
+    if removed:
+        record = replace(record, properties=add_stack_tags(record, removed))
+    return snapshot, record
 
 
 def update_read_formats(
     deployment: DeploymentSnapshot, changed: Sequence[Path], read: Properties, record: ResourceState
 ) -> DeploymentSnapshot:
-    """Capture the properties again whose format number changed, except at the `changed` paths.
+    """Capture the properties again that this release reads in another format than the snapshot has.
 
-    `read` is the encoded scanner's part of a new capture.
+    Args:
+        deployment: The stored deployment.
+        changed: The paths of known changes. They keep their stored values.
+        read: The scanner's part of a new capture, in the stored form.
+        record: The resource's state.
     """
     stored = deployment.observed or {}
     formats = get_read_formats(record)
     retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
     if "*" in retaken:
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
-    read = {name: value for name, value in read.items() if name in retaken}
-    names = [name for name in stored if name not in retaken or name in (record.observed or ())]
-    observed = merge_values(read, select_paths(stored, [*changed, *((name,) for name in names)]))
+
+    new_values = {name: value for name, value in read.items() if name in retaken}
+    kept_paths = [(name,) for name in stored if name not in retaken or name in (record.observed or ())]
+    observed = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
     for path in (*deployment.absorbed_paths, *changed):
         observed = replace_value(observed, path, get_value(stored, path))
     return deployment.model_copy(update={"observed": observed, "read_formats": formats})

@@ -1,1 +1,11 @@
-"""Decides whether the findings of earlier scans are still open."""
+"""Decides whether the findings of earlier scans are still open.
+
+`checker.py` runs these steps for each finding that the comparison no longer reports:
+
+1. Digest the sources of its expected value, to see whether a deploy changed them (`expectations.py`).
+2. Find its live value, and whether that changed (`live_values.py`).
+3. Check that the comparison had a known value to compare with (`proofs.py`).
+4. If so, name how the finding ended (`ends.py`). Otherwise it usually stays open.
+
+`evidence.py` then gives each open finding what the next scan needs for these steps.
+"""

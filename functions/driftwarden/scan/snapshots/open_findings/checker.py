@@ -8,22 +8,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_property
 from driftwarden.compare.path_index import PathIndex
 from driftwarden.core.difference import Difference
-from driftwarden.core.evidence import Evidence, Observation
-from driftwarden.core.findings import Kind, Source
+from driftwarden.core.evidence import Observation
+from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
-from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.policy_copies import (
     assign_target,
     find_target,
@@ -39,18 +36,15 @@ from driftwarden.scan.snapshots.open_findings.ends import (
     find_exception,
     is_reattached,
 )
+from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
 from driftwarden.scan.snapshots.open_findings.live_values import (
     LiveValue,
     check_live_value,
     hash_live_value,
-    is_comparable,
     is_restored,
-    read_live_value,
 )
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
-from driftwarden.scan.snapshots.redeclared import record_open_finding
-from driftwarden.secrets import MASK
 
 _UNDONE: Final = FindingEnd(FindingState.RESOLVED, "the edit was undone")
 _COPY_REMOVED: Final = FindingEnd(FindingState.RESOLVED, "the policy no longer has this target")
@@ -78,11 +72,14 @@ class OpenFindingChecker:
     ) -> None:
         self._scanner = scanner
         self._hasher = hasher
-        self._has_snapshot = snapshot_id is not None
+        self._is_snapshot_unreadable = snapshot_id is None
         self._expectations = ExpectationBuilder(scanner, snapshot_id or "")
+        self._evidence = EvidenceBuilder(scanner, hasher, self._expectations)
         self._rater = DifferenceRater(scanner)
+
         located = group_by(findings, self._expectations.find_resource)
-        self.ends = {finding.key: self._end_departed(finding) for finding in located.pop(None, ())}
+        departed = located.pop(None, ())
+        self.ends = {finding.key: self._end_departed(finding) for finding in departed}
         self._findings = located
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
@@ -119,6 +116,8 @@ class OpenFindingChecker:
         findings = self._findings.get(result.record.logical_id, ())
         if not result.copies:
             return self._check_findings(result, findings)
+
+        # Check the findings outside the policy's document, and then those of each copy.
         by_target = group_by(findings, lambda finding: find_target(result, parse_path(finding.path)))
         checked, retained = self._check_findings(isolate_copy(result, ""), by_target.pop("", ()))
         differences = list(checked.differences)
@@ -133,36 +132,37 @@ class OpenFindingChecker:
     def _check_findings(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> tuple[ResourceScanResult, list[Path]]:
-        name = result.record.logical_id
-        resource_type = result.record.resource_type
-        retained = []
-        # A key that the history has in plain text may be a secret now.
-        paths = ((d, path) for d in result.differences if findings for path in {d.path, result.mask_path(d)})
-        index = PathIndex((name, path, item) for item, path in paths)
-        for finding in findings:
-            reported = list(index.find(name, resource_type, parse_path(finding.path)))
-            if isinstance(decision := self._decide(result, finding, reported), FindingEnd):
-                self.ends[finding.key] = decision
-            # A scan that is not strict must agree with `cdkd drift`.
-            elif decision and self._scanner.policy.strict:
-                retained.append(decision)
-        # A mask can be added to a path or removed from it, so a finding is also looked up by its hash.
-        unclaimed = {
-            f.evidence.observation.hash: f
-            for f in findings
-            if f.evidence.observation and f.evidence.observation.hash
-        }
-        unclaimed |= {finding.path: finding for finding in findings}
-        differences = (
-            self._add_evidence(result, item, unclaimed) if not item.suppression else item
-            for item in result.differences
-        )
-        return replace(result, differences=(*differences, *retained)), [item.path for item in retained]
+        retained = self._decide_all(result, findings)
+        reported = self._evidence.add_to_reported(result, findings)
+        return replace(result, differences=(*reported, *retained)), [item.path for item in retained]
 
     def check_all(self, results: Sequence[ResourceScanResult]) -> list[ResourceScanResult]:
         """Apply `check` in a scan that has no snapshot to compare with."""
         verified = verify_code(self._scanner, results, {})
         return [self.check(result)[0] for result in verified]
+
+    def _decide_all(self, result: ResourceScanResult, findings: Sequence[TrackedFinding]) -> list[Difference]:
+        """Record the findings that ended, and return a difference for each unreported one that stays open."""
+        if not findings:
+            return []
+        name = result.record.logical_id
+        entries = []
+        for item in result.differences:
+            # A key that the history has in plain text may be a secret now.
+            paths = {item.path, result.mask_path(item)}
+            entries += [(name, path, item) for path in paths]
+        index = PathIndex(entries)
+
+        retained = []
+        for finding in findings:
+            reported = list(index.find(name, result.record.resource_type, parse_path(finding.path)))
+            decision = self._decide(result, finding, reported)
+            if isinstance(decision, FindingEnd):
+                self.ends[finding.key] = decision
+            # A scan that is not strict must agree with `cdkd drift`.
+            elif decision and self._scanner.policy.strict:
+                retained.append(decision)
+        return retained
 
     def _decide(
         self, result: ResourceScanResult, finding: TrackedFinding, reported: list[Difference]
@@ -175,35 +175,39 @@ class OpenFindingChecker:
         # 1. The resource was not read.
         if result.live is None:
             return end_unread(finding, result.resource.outcome)
+
         # 2. The comparison still reports a difference.
         if paths := [item.path for item in reported if not item.suppression]:
             if self._is_removed_element(result, finding, paths):
                 return _UNDONE
             return None
+
         # 3. The deleted resource exists again, or undeclared values are now ignored.
         now = self._expectations.build(result, parse_path(finding.path))
-        before, suppressions = (
-            finding.evidence.expectation or now,
-            [d.suppression for d in reported if d.suppression],
-        )
+        before = finding.evidence.expectation or now
+        suppressions = [item.suppression for item in reported if item.suppression]
         if end := find_exception(finding, before, now):
             return end
+
         # 4. A request failed, so the live value cannot be judged.
         if (live := self._read(result, finding, may_be_omitted=bool(now.attachments))) is None:
             return None
         case = UnreportedFinding(
             finding=finding, live=live, before=before, now=now, result=result, scanner=self._scanner
         )
+
         # 5. The comparison had a known value to compare with.
         if suppressions or not finding.is_confirmed or case.is_renumbered or case.is_explained():
             return describe_end(case, suppressions)
+
         # 6. Nothing shows which value was deployed.
         return self._end_unverified(result, finding, live) or self._retain(case)
 
     def _end_departed(self, finding: TrackedFinding) -> FindingEnd:
         """Return the end of a finding whose physical resource has left the stack."""
-        is_replaced = finding.logical_id in self._scanner.state.records
-        state = FindingState.REPLACED if is_replaced else FindingState.REMOVED
+        state = FindingState.REMOVED
+        if finding.logical_id in self._scanner.state.records:
+            state = FindingState.REPLACED
         return FindingEnd(state, remains_live=bool(finding.path))
 
     def _is_removed_element(
@@ -226,14 +230,14 @@ class OpenFindingChecker:
             return None
         now = self._expectations.build(result, parse_path(finding.path))
         before = finding.evidence.expectation or now
-        # Only a deploy of other code explains other code.
-        is_deployed = (
-            now.declared != before.declared if live.path == (CODE_HASH,) else now.is_deployed_since(before)
-        )
+        if live.path == (CODE_HASH,):
+            is_deployed = now.declared != before.declared  # Only a deploy of other code explains other code.
+        else:
+            is_deployed = now.is_deployed_since(before)
+
+        seen = finding.evidence.observation or Observation()
         live_hash = hash_live_value(self._hasher, result.record, live.path, live.value)
-        if live.value is ABSENT or is_restored(
-            finding.evidence.observation or Observation(), live, live_hash
-        ):
+        if live.value is ABSENT or is_restored(seen, live, live_hash):
             is_updated = now.is_updated_since(before) or now.declared != before.declared
             if is_deployed and (is_updated or is_reattached(before, now, live)):
                 return FindingEnd(FindingState.OVERWRITTEN)
@@ -251,119 +255,29 @@ class OpenFindingChecker:
             # A role's reader omits the inline policies that other resources of the stack declare.
             result = scan_without(self._scanner, result.record, lambda _: True)
             live = check_live_value(result, finding, self._hasher)
-        is_unread = live.value is UNKNOWN and any(
-            g.fixable and g.hides(live.path) for g in result.resource.gaps
-        )
-        is_failed = result.live is None or (
-            live.is_changed and finding.evidence.from_snapshot and not self._has_snapshot
-        )
-        if is_unread or is_failed:
+
+        if result.live is None:
+            return None
+        if live.value is UNKNOWN and any(
+            gap.fixable and gap.hides(live.path) for gap in result.resource.gaps
+        ):
+            return None
+        if live.is_changed and finding.evidence.from_snapshot and self._is_snapshot_unreadable:
             return None
         return live
 
     def _retain(self, case: UnreportedFinding) -> Difference:
         """Return the difference of a finding that stays open. Only a changed value is rated again."""
-        finding, result, (path, value, is_changed) = case.finding, case.result, case.live
-        seen, encoder = finding.evidence.observation or Observation(), self._get_encoder(result)
-        if is_changed:
-            severity = self._rater.rate(result, Difference(path=path, live=value))
+        finding = case.finding
+        if case.live.is_changed:
+            severity = self._rater.rate(case.result, Difference(path=case.live.path, live=case.live.value))
         else:
+            seen = finding.evidence.observation or Observation()
+            level = seen.built_in_level or finding.level
             reason = finding.assessment.reason.split("; ")[0]  # It ends with notes, which are added again.
-            severity = Severity(
-                level=seen.built_in_level or finding.level, reason=reason, rule=finding.assessment.rule
-            )
-        live_hash = hash_live_value(self._hasher, result.record, path, value)
-        seen = replace(seen, hash=live_hash or seen.hash, is_unproven=True)
-        if encoder.is_secret(path, value):
-            # The template may have moved the earlier values into a NoEcho parameter.
-            seen = replace(seen, expected=None if seen.expected is None else MASK, parts=seen.parts and ())
-        missing = MASK if value is ABSENT else ABSENT
-        is_child = finding.kind is Kind.ADDITION and value is not UNKNOWN
-        return Difference(
-            path=path,
-            expected=missing if seen.expected is None else seen.expected,
-            live=value if is_child else encoder.encode_value(path, value),
-            kind=Kind.MODIFIED if finding.kind is Kind.TEMPLATE_MISMATCH else finding.kind,
-            severity=severity,
-            revertible=False,
-            is_unverified=True,
-            evidence=Evidence(
-                expectation=case.now,
-                observation=seen,
-                from_snapshot=finding.evidence.from_snapshot,
-                previous_key=finding.key,
-                is_unchanged=not is_changed,
-            ),
-        )
-
-    def _add_evidence(
-        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
-    ) -> Difference:
-        path = result.mask_path(item)
-        references = self._expectations.select_references(result.record)
-        seen = Observation(provisioned_by=result.record.provisioned_by, references=references)
-        is_property = bool(path) and item.kind is not Kind.ADDITION
-        value = read_live_value(result, item.path, item.kind) if is_property else item.live
-        if path:
-            hash_value = partial(hash_live_value, self._hasher, result.record, item.path)
-            old = "" if is_hashed(item.expected) else hash_value(item.expected)
-            seen = replace(seen, hash=hash_value(value), expected_hash=old)
-        if path and (_may_be_absorbed(item.kind) or item.seen_as_drift):
-            summary = record_open_finding(path, item, self._get_encoder(result))
-            seen = replace(seen, parts=summary.digests, expected=summary.expected)
-        known = ""
-        same_value = unclaimed.get(seen.hash) if seen.hash else None
-        # Several differences can have the same masked path. The first is the one without a number.
-        if previous := unclaimed.pop(format_path(path), None):
-            known = previous.evidence.observation.hash if previous.evidence.observation else ""
-            # A difference can be a part of the value, and that part can grow while the value stays the same.
-            is_unchanged = same_value is previous and (item.unhashed or item).live == value
-        elif previous := same_value or unclaimed.get(format_path(item.path)):  # Its mask has changed.
-            is_unchanged = same_value is not None
-        else:
-            previous = self._find_regrouped(result, item, unclaimed)
-            is_unchanged = previous is not None
-        evidence = Evidence(
-            expectation=self._expectations.build(result, path),
-            # Without the key, a masked value keeps its identity until a later scan can check it.
-            observation=replace(seen, hash=seen.hash or known),
-            has_new_hash=is_comparable(known, seen.hash) and known != seen.hash,
-            from_snapshot=item.source is Source.SNAPSHOT,
-            previous_key=previous.key if previous else "",
-            is_unchanged=is_unchanged,
-        )
-        return replace(item, evidence=evidence)
-
-    def _find_regrouped(
-        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
-    ) -> TrackedFinding | None:
-        """Return the finding of the same edit. A list with a secret key is reported as a whole."""
-        if item.parent and (whole := unclaimed.pop(format_path(item.parent.path), None)):
-            if check_live_value(result, whole, self._hasher).is_changed is False:
-                return whole
-            return None
-        if not (isinstance(item.live, list) and (baseline := result.resolved_baseline)):
-            return None
-        inside = [f for f in unclaimed.values() if f.is_open and parse_path(f.path)[:-1] == item.path]
-        values = ((finding, check_live_value(result, finding, self._hasher)) for finding in inside)
-        # An element that is its own key, such as a policy's ARN, needs no hash.
-        edits = [(f, v.value) for f, v in values if v.is_changed is False or v.value == v.path[-1]]
-        others = [element for element in item.live if all(element != value for _, value in edits)]
-        differ = ResourceDiffer.from_record(result.record, baseline.values, self._scanner.context)
-        prop = get_property(result.record.resource_type, item.path)
-        if edits and differ.is_equivalent(prop, item.expected, others):
-            return edits[0][0]
-        return None
-
-    def _get_encoder(self, result: ResourceScanResult) -> ValueEncoder:
-        assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
-        record = self._scanner.state.records[result.record.logical_id]
-        return ValueEncoder(record, result.resolved_baseline, self._hasher)
+            severity = Severity(level=level, reason=reason, rule=finding.assessment.rule)
+        return self._evidence.build_retained(case, severity)
 
 
 def _remove_target(finding: TrackedFinding) -> TrackedFinding:
     return replace(finding, path=format_path(remove_target(parse_path(finding.path))))
-
-
-def _may_be_absorbed(kind: Kind) -> bool:
-    return kind in (Kind.MODIFIED, Kind.UNDECLARED)

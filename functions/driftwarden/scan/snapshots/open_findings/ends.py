@@ -52,12 +52,15 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
     owner = next((item.by for item in suppressions if item.kind is SuppressionKind.OTHER_STACK), "")
     if case.is_renumbered:
         return _RENUMBERED
-    if owner and (is_changed is False or (case.is_redeclared and not is_changed)):
+
+    may_be_declared = case.is_redeclared and not is_changed
+    if owner and (case.live.is_known_unchanged or may_be_declared):
         return FindingEnd(FindingState.DECLARED, f"{owner} declares the live value", remains_live=True)
     if not is_changed and (case.is_redeclared or not case.finding.is_confirmed):
         return FindingEnd(FindingState.DECLARED)
-    if is_changed is False:
+    if case.live.is_known_unchanged:
         return _NOT_DRIFT
+
     is_updated = case.before.deployment != case.now.deployment
     if (
         is_updated

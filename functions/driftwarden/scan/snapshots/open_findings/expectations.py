@@ -38,12 +38,15 @@ class ExpectationBuilder:
         """Return the expectation at a redacted path of a scanned resource."""
         record = self._records[result.record.logical_id]
         deployment, revision = self._digest_deployment(record)
+        attachments = ""
+        if path:
+            attachments = self._digest_attachments(record, str(path[0]))
         expectation = Expectation(
             resource=self._digest(record.physical_id),
             declared=digest_declaration(record, path),
             deployment=deployment,
             revision=revision,
-            attachments=self._digest_attachments(record, str(path[0])) if path else "",
+            attachments=attachments,
             captured=digest_declaration(replace(record, properties=record.observed or {}), path),
             acceptance_scope=digest_scope(record, path),
             snapshot=self._snapshot_id,
@@ -57,10 +60,8 @@ class ExpectationBuilder:
 
     def find_resource(self, finding: TrackedFinding) -> str | None:
         """Return the logical id that a finding's physical resource has now, or None if the stack lacks it."""
-        own, digest = (
-            self._records.get(finding.logical_id),
-            (finding.evidence.expectation or Expectation()).resource,
-        )
+        own = self._records.get(finding.logical_id)
+        digest = (finding.evidence.expectation or Expectation()).resource
         # A physical id can be a secret in one scan and not in the next.
         if own and digest in ("", self._digest(own.physical_id), digest_value(own.physical_id)):
             return own.logical_id
@@ -71,8 +72,11 @@ class ExpectationBuilder:
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
         """Return the `Observation.references` of a resource."""
-        ids = self._physical_ids
-        found = {n: v for n, v in record.properties.items() if ids >= {*map(str, list_or_empty(v) or [v])}}
+        found = {}
+        for name, value in record.properties.items():
+            items = list_or_empty(value) or [value]
+            if all(str(item) in self._physical_ids for item in items):
+                found[name] = value
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
     def _digest_deployment(self, record: ResourceState) -> tuple[str, str]:
@@ -86,17 +90,24 @@ class ExpectationBuilder:
         """Digest the resources in any stack that attach to a property or child collection of `record`."""
         if not isinstance(record.properties.get(name, []), list):
             return ""
-        if (key := (record.logical_id, name)) not in self._attachments:
-            attached = {
-                other.logical_id: other.properties
-                for identifier in (record.physical_id, str(record.attributes.get("Arn")))
-                for other in self._referrers.get(identifier, ())
-                if may_attach(other, record)
-            }
-            for foreign in find_foreign_attachments(record, name, self._scanner.state.other_stacks):
-                attached[f"{foreign.stack.name}/{foreign.logical_id}"] = foreign.properties
-            self._attachments[key] = self._digest(attached) if attached else ""
+        key = (record.logical_id, name)
+        if key not in self._attachments:
+            if attached := self._find_attachments(record, name):
+                self._attachments[key] = self._digest(attached)
+            else:
+                self._attachments[key] = ""
         return self._attachments[key]
+
+    def _find_attachments(self, record: ResourceState, name: str) -> dict[str, Any]:
+        """Return the properties of each resource that may attach to `record`."""
+        attached = {}
+        for identifier in (record.physical_id, str(record.attributes.get("Arn"))):
+            for other in self._referrers.get(identifier, ()):
+                if may_attach(other, record):
+                    attached[other.logical_id] = other.properties
+        for foreign in find_foreign_attachments(record, name, self._scanner.state.other_stacks):
+            attached[f"{foreign.stack.name}/{foreign.logical_id}"] = foreign.properties
+        return attached
 
     @cached_property
     def _physical_ids(self) -> set[str]:
@@ -126,4 +137,7 @@ def may_attach(other: ResourceState, record: ResourceState) -> bool:
 
 def _iter_top_level_strings(record: ResourceState) -> Iterator[str]:
     for value in record.properties.values():
-        yield from (item for item in (value if isinstance(value, list) else [value]) if isinstance(item, str))
+        if isinstance(value, str):
+            yield value
+        elif isinstance(value, list):
+            yield from (item for item in value if isinstance(item, str))

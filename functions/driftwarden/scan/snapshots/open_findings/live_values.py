@@ -42,6 +42,11 @@ class LiveValue(NamedTuple):
     value: Any
     is_changed: bool | None
 
+    @property
+    def is_known_unchanged(self) -> bool:
+        """Whether this is certainly the value that the finding reported."""
+        return self.is_changed is False
+
 
 def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, value: Any) -> str:
     """Return the `Observation.hash` of a value. The id of the key shows when two hashes are comparable."""
@@ -60,6 +65,13 @@ def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, val
     return f"{key_id[-_KEY_ID_DIGITS:]}:{resource_hash[-_HASH_DIGITS:]}"
 
 
+def get_stored_hash(finding: TrackedFinding) -> str:
+    """Return the hash of a finding's value in the last scan that showed it, or ""."""
+    if finding.evidence.observation is None:
+        return ""
+    return finding.evidence.observation.hash
+
+
 def is_comparable(first: str, second: str) -> bool:
     """Return whether two results of `hash_live_value` have the same key."""
     return bool(first) and first.partition(":")[0] == second.partition(":")[0]
@@ -70,24 +82,38 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
     path = parse_path(finding.path)
     result = result.select_copy(get_target(path))
     path = remove_target(path)
-    stored = finding.evidence.observation.hash if finding.evidence.observation else ""
+    stored = get_stored_hash(finding)
     has_hash = is_comparable(stored, hash_live_value(hasher, result.record, (), ""))
+
+    # 1. Read each value that the path can stand for.
     is_masked = MASK in finding.path and finding.kind is not Kind.ADDITION
-    candidates = list(_iter_masked_paths(result, path)) if is_masked else [path]
-    values = [(candidate, read_live_value(result, candidate, finding.kind)) for candidate in candidates]
-    for candidate, value in values if has_hash else ():
-        if hash_live_value(hasher, result.record, candidate, value) == stored:
+    candidates = [path]
+    if is_masked:
+        candidates = list(_iter_masked_paths(result, path))
+    values = [read_live_value(result, candidate, finding.kind) for candidate in candidates]
+    found = list(zip(candidates, values, strict=True))
+
+    # 2. Look for the one with the finding's hash.
+    for candidate, value in found:
+        if has_hash and hash_live_value(hasher, result.record, candidate, value) == stored:
             return LiveValue(candidate, value, is_changed=False)
-    if contains_unknown(values) or (is_masked and values and not has_hash):
+    is_ambiguous = is_masked and bool(found) and not has_hash
+    if contains_unknown(found) or is_ambiguous:
         return LiveValue(path, UNKNOWN, is_changed=None)
-    value = ABSENT if is_masked else values[0][1]
+
+    # 3. Compare the digest of the value as a report shows it.
+    value = ABSENT
+    if not is_masked:
+        (value,) = values
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
     if MASK not in str(shown) and digest_live_value(shown) == (finding.revisions.current or finding).digest:
         return LiveValue(path, value, is_changed=False)
     # A finding leaves out the elements that other resources add, so its digest is not that of the list.
     prop = get_property(finding.type, path)
     is_shared = value is not ABSENT and prop.pattern in prop.rules.owned_by
-    return LiveValue(path, value, True if has_hash or not (MASK in str(shown) or is_shared) else None)
+    if not has_hash and (MASK in str(shown) or is_shared):
+        return LiveValue(path, value, is_changed=None)
+    return LiveValue(path, value, is_changed=True)
 
 
 def is_restored(seen: Observation, live: LiveValue, live_hash: str) -> bool:
@@ -102,26 +128,38 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
     if path == (CODE_HASH,):
         return result.code_hash or UNKNOWN
     resource_type = result.record.resource_type
-    value = ABSENT if kind is Kind.ADDITION else get_enclosing_value(resource_type, result.live, path)
-    if value is not ABSENT:
-        return value
-    # These gaps are in the expected values.
-    own = (
-        [(gap.path, gap.reason) for gap in result.resolved_baseline.gaps] if result.resolved_baseline else []
-    )
-    gaps = (
-        g for g in result.resource.gaps if g.cause is not GapCause.MASKED and (g.path, g.reason) not in own
-    )
-    if any(gap.hides(path) for gap in gaps) or get_property(resource_type, path).declaration.if_declared:
+    if kind is not Kind.ADDITION:
+        value = get_enclosing_value(resource_type, result.live, path)
+        if value is not ABSENT:
+            return value
+    if _is_unread(result, path) or get_property(resource_type, path).declaration.if_declared:
         return UNKNOWN
-    parent = find_parent_type(resource_type)
-    collection = next((c for c in (parent.children if parent else ()) if c.name == path[0]), None)
-    try:
-        if not (collection and result.children):
-            return ABSENT
-        return result.children.read_definition(collection, path)
-    except ReadError:
-        return UNKNOWN
+    return _read_child(result, path)
+
+
+def _is_unread(result: ResourceScanResult, path: Path) -> bool:
+    """Return whether a gap hides the live value, and not only the expected one."""
+    expected_gaps = []
+    if result.resolved_baseline:
+        expected_gaps = [(gap.path, gap.reason) for gap in result.resolved_baseline.gaps]
+    for gap in result.resource.gaps:
+        is_in_expected = gap.cause is GapCause.MASKED or (gap.path, gap.reason) in expected_gaps
+        if not is_in_expected and gap.hides(path):
+            return True
+    return False
+
+
+def _read_child(result: ResourceScanResult, path: Path) -> Any:
+    parent = find_parent_type(result.record.resource_type)
+    if parent is None or result.children is None:
+        return ABSENT
+    for collection in parent.children:
+        if collection.name == path[0]:
+            try:
+                return result.children.read_definition(collection, path)
+            except ReadError:
+                return UNKNOWN
+    return ABSENT
 
 
 def get_enclosing_value(resource_type: str, root: Any, path: Path) -> Any:
@@ -158,7 +196,9 @@ def _iter_masked_paths(result: ResourceScanResult, path: Path) -> Iterator[Path]
     depth = next(index for index, step in enumerate(path) if MASK in str(step))
     resource_type = result.record.resource_type
     parent = path[:depth]
-    value = get_enclosing_value(resource_type, result.live, parent) if parent else result.live
+    value: Any = result.live
+    if parent:
+        value = get_enclosing_value(resource_type, result.live, parent)
     if value is UNKNOWN:
         yield path
     for key in _index_entries(resource_type, value, parent) or ():

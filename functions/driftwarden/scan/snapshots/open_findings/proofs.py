@@ -65,10 +65,11 @@ class UnreportedFinding:
         declared = get_enclosing_value(self.finding.type, self._resolve(self.result.record), path)
         if _is_hidden(declared) or any(gap.hides(path) for gap in self.result.resource.gaps):
             return False
-        is_known = self._has_same_expectation() or (
-            self._has_implied_value() if declared is ABSENT else self._has_declared_value(declared)
-        )
-        return is_known and not (declared is ABSENT and self._needs_hidden_sibling())
+
+        if declared is not ABSENT:
+            return self._has_same_expectation() or self._has_declared_value(declared)
+        is_known = self._has_same_expectation() or self._has_implied_value()
+        return is_known and not self._needs_hidden_sibling()
 
     @property
     def _is_captured_by_cdkd(self) -> bool:
@@ -82,7 +83,7 @@ class UnreportedFinding:
         return self._is_unchanged(*fields)
 
     def _is_unchanged(self, *fields: str) -> bool:
-        """Return whether the resource and these fields of its expectation are as when it was last reported."""
+        """Return whether the resource and these fields of its expectation are as in its last report."""
         seen = self.finding.evidence.observation
         if self.finding.closure.remains_live or (seen and seen.is_unproven):
             return False  # The stored expectation is from a scan whose comparison did not report it.
@@ -101,15 +102,16 @@ class UnreportedFinding:
         props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
         if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
             return self.is_redeclared or not self._is_captured_by_cdkd
-        default = props[-1].get_default(get_value(live, path[:-1]) if path[1:] else live, live)
+
+        neighbours = get_value(live, path[:-1])
+        default = props[-1].get_default(neighbours, live)
         if default in (ABSENT, UNKNOWN):
             default = get_element(self.finding.type, {path[0]: props[0].get_default(resource=live)}, path)
         if default not in (ABSENT, UNKNOWN) and value is not ABSENT:
             return bool(default == value)
         # Removing the declaration is how a template says "off".
-        return not self.finding.evidence.from_snapshot and (
-            value in (ABSENT, False) or is_deeply_empty(value)
-        )
+        is_off = value in (ABSENT, False) or is_deeply_empty(value)
+        return is_off and not self.finding.evidence.from_snapshot
 
     def _needs_hidden_sibling(self) -> bool:
         """Return whether the value is a difference without the stack's resources that have unknown values."""
@@ -131,9 +133,8 @@ class UnreportedFinding:
 
     def _resolve(self, record: ResourceState) -> Properties:
         """Return a resource's resolved template, with the property names of cdkd's capture."""
-        values = resolve_baseline(
-            replace(record, observed=None), self.scanner.state, self.scanner.resolver
-        ).values
+        template = replace(record, observed=None)
+        values = resolve_baseline(template, self.scanner.state, self.scanner.resolver).values
         if record.observed is None:
             return values
         return align_template(record, values, record.observed)

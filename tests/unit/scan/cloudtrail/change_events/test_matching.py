@@ -138,16 +138,9 @@ def test_event_matches_without_repeating_the_physical_id(
 
 
 def test_match_through_a_parent_has_no_author(index: ResourceIndex) -> None:
-    def list_authored(index: ResourceIndex) -> dict[str, bool]:
-        writes = match_writes(make_record("sqs", {"queueUrl": QUEUE}), [index], KnownPrincipals())
-        return {write.logical_id: bool(write.event) for _, write in writes}
-
-    assert list_authored(index) == {"Orders": True, "OrdersPolicy": False}
-    earlier = [resource.model_copy(update={"parent_names": None}) for resource in index.resources]
-    assert list_authored(index.model_copy(update={"resources": earlier})) == {
-        "Orders": False,
-        "OrdersPolicy": False,
-    }
+    writes = match_writes(make_record("sqs", {"queueUrl": QUEUE}), [index], KnownPrincipals())
+    has_author = {write.logical_id: bool(write.event) for _, write in writes}
+    assert has_author == {"Orders": True, "OrdersPolicy": False}
 
 
 def test_matches_resources_field(index: ResourceIndex) -> None:

@@ -1,0 +1,227 @@
+"""Gives each difference its `Evidence`: what a later scan needs to prove that the finding ended.
+
+The evidence also names the finding of the history that the difference continues, so that it keeps its age and
+does not alert again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple
+
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import get_property
+from driftwarden.core.difference import Difference
+from driftwarden.core.evidence import Evidence, Observation
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.formatting.paths import format_path, parse_path
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
+from driftwarden.findings.model import TrackedFinding
+from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
+from driftwarden.scan.snapshots.open_findings.live_values import (
+    check_live_value,
+    get_stored_hash,
+    hash_live_value,
+    is_comparable,
+    read_live_value,
+)
+from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
+from driftwarden.scan.snapshots.redeclared import record_open_finding
+from driftwarden.secrets import MASK
+
+
+class _PreviousFinding(NamedTuple):
+    """The finding that a difference continues.
+
+    Attributes:
+        key: Its key in the history, or "" if the difference is new.
+        is_unchanged: Whether it had the same live value.
+        hash: Its stored hash, if it has the same path.
+    """
+
+    key: str = ""
+    is_unchanged: bool = False
+    hash: str = ""
+
+
+@dataclass(frozen=True)
+class EvidenceBuilder:
+    """Builds the evidence for the differences of one stack."""
+
+    scanner: ResourceScanner
+    hasher: SecretHasher
+    expectations: ExpectationBuilder
+
+    def add_to_reported(
+        self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
+    ) -> list[Difference]:
+        """Return a resource's differences, with evidence for those that are not suppressed."""
+        # A mask can be added to a path or removed from it, so a finding is also looked up by its hash.
+        unclaimed = {get_stored_hash(finding): finding for finding in findings if get_stored_hash(finding)}
+        unclaimed |= {finding.path: finding for finding in findings}
+
+        differences = []
+        for item in result.differences:
+            if item.suppression:
+                differences.append(item)
+            else:
+                differences.append(replace(item, evidence=self._build(result, item, unclaimed)))
+        return differences
+
+    def build_retained(self, case: UnreportedFinding, severity: Severity) -> Difference:
+        """Return the difference for a finding that stays open although the comparison does not report it."""
+        finding = case.finding
+        path = case.live.path
+        value = case.live.value
+        encoder = self._get_encoder(case.result)
+
+        seen = finding.evidence.observation or Observation()
+        live_hash = hash_live_value(self.hasher, case.result.record, path, value)
+        seen = replace(seen, hash=live_hash or seen.hash, is_unproven=True)
+        if encoder.is_secret(path, value):
+            seen = _hide_values(seen)
+
+        if seen.expected is not None:
+            expected = seen.expected
+        elif value is ABSENT:
+            expected = MASK
+        else:
+            expected = ABSENT
+        is_child = finding.kind is Kind.ADDITION and value is not UNKNOWN
+        if not is_child:
+            value = encoder.encode_value(path, value)
+        kind = finding.kind
+        if kind is Kind.TEMPLATE_MISMATCH:
+            kind = Kind.MODIFIED
+
+        return Difference(
+            path=path,
+            expected=expected,
+            live=value,
+            kind=kind,
+            severity=severity,
+            revertible=False,
+            is_unverified=True,
+            evidence=Evidence(
+                expectation=case.now,
+                observation=seen,
+                from_snapshot=finding.evidence.from_snapshot,
+                previous_key=finding.key,
+                is_unchanged=not case.live.is_changed,
+            ),
+        )
+
+    def _build(
+        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
+    ) -> Evidence:
+        masked_path = result.mask_path(item)
+        value = item.live
+        if masked_path and item.kind is not Kind.ADDITION:
+            value = read_live_value(result, item.path, item.kind)
+
+        seen = self._observe(result, item, masked_path, value)
+        same_value = None
+        if seen.hash:
+            same_value = unclaimed.get(seen.hash)
+
+        # Several differences can have the same masked path. The first is the one without a number.
+        if finding := unclaimed.pop(format_path(masked_path), None):
+            # A difference can be a part of the value, and that part can grow while the value stays the same.
+            is_unchanged = same_value is finding and (item.unhashed or item).live == value
+            previous = _PreviousFinding(finding.key, is_unchanged, get_stored_hash(finding))
+        elif same_value:  # The mask in its path has changed.
+            previous = _PreviousFinding(same_value.key, is_unchanged=True)
+        elif finding := unclaimed.get(format_path(item.path)):  # Its path was not masked before.
+            previous = _PreviousFinding(finding.key, is_unchanged=False)
+        elif finding := self._find_regrouped(result, item, unclaimed):
+            previous = _PreviousFinding(finding.key, is_unchanged=True)
+        else:
+            previous = _PreviousFinding()
+
+        return Evidence(
+            expectation=self.expectations.build(result, masked_path),
+            # Without the key, a masked value keeps its identity until a later scan can check it.
+            observation=replace(seen, hash=seen.hash or previous.hash),
+            has_new_hash=is_comparable(previous.hash, seen.hash) and previous.hash != seen.hash,
+            from_snapshot=item.source is Source.SNAPSHOT,
+            previous_key=previous.key,
+            is_unchanged=previous.is_unchanged,
+        )
+
+    def _observe(
+        self, result: ResourceScanResult, item: Difference, masked_path: Path, value: Any
+    ) -> Observation:
+        record = result.record
+        references = self.expectations.select_references(record)
+        seen = Observation(provisioned_by=record.provisioned_by, references=references)
+        if not masked_path:
+            return seen  # A deleted resource has no value.
+
+        expected_hash = ""
+        if not is_hashed(item.expected):
+            expected_hash = hash_live_value(self.hasher, record, item.path, item.expected)
+        live_hash = hash_live_value(self.hasher, record, item.path, value)
+        seen = replace(seen, hash=live_hash, expected_hash=expected_hash)
+
+        may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
+        if may_be_absorbed:
+            summary = record_open_finding(masked_path, item, self._get_encoder(result))
+            seen = replace(seen, parts=summary.digests, expected=summary.expected)
+        return seen
+
+    def _find_regrouped(
+        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
+    ) -> TrackedFinding | None:
+        """Return the finding of the same edit, if one reports a list and the other an element of it.
+
+        That happens when a key becomes a secret or stops being one. Such a list is reported as a whole.
+        """
+        if item.parent is None or format_path(item.parent.path) not in unclaimed:
+            return self._find_element_finding(result, item, unclaimed)
+        whole = unclaimed.pop(format_path(item.parent.path))
+        if check_live_value(result, whole, self.hasher).is_known_unchanged:
+            return whole
+        return None
+
+    def _find_element_finding(
+        self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
+    ) -> TrackedFinding | None:
+        """Return the first open finding of a list's elements, if together they explain the whole change."""
+        baseline = result.resolved_baseline
+        if baseline is None or not isinstance(item.live, list):
+            return None
+
+        findings = []
+        edited = []
+        for finding in unclaimed.values():
+            if finding.is_open and parse_path(finding.path)[:-1] == item.path:
+                live = check_live_value(result, finding, self.hasher)
+                # An element that is its own key, such as a policy's ARN, needs no hash.
+                if live.is_known_unchanged or live.value == live.path[-1]:
+                    findings.append(finding)
+                    edited.append(live.value)
+
+        others = [element for element in item.live if element not in edited]
+        differ = ResourceDiffer.from_record(result.record, baseline.values, self.scanner.context)
+        prop = get_property(result.record.resource_type, item.path)
+        if findings and differ.is_equivalent(prop, item.expected, others):
+            return findings[0]
+        return None
+
+    def _get_encoder(self, result: ResourceScanResult) -> ValueEncoder:
+        assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
+        record = self.scanner.state.records[result.record.logical_id]
+        return ValueEncoder(record, result.resolved_baseline, self.hasher)
+
+
+def _hide_values(seen: Observation) -> Observation:
+    """Drop what reveals the earlier values. The template may have moved them into a NoEcho parameter."""
+    if seen.expected is not None:
+        seen = replace(seen, expected=MASK)
+    if seen.parts:
+        seen = replace(seen, parts=())
+    return seen
