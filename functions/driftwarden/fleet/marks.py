@@ -1,9 +1,12 @@
-"""Updates the marks of an account and region from event history, and applies them to a stack."""
+"""Updates the marks of an account and region from event history, and applies them to a stack.
+
+A mark records when a run last saw a write to a service (see `scan/cloudtrail/marks.py`). If SQS was marked at
+10:00, a stack whose queues were last read at 09:00 must read them again.
+"""
 
 from __future__ import annotations
 
 import heapq
-from collections import defaultdict
 from collections.abc import Collection, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -18,7 +21,7 @@ from driftwarden.core.formatting.timestamps import (
     subtract_windows,
 )
 from driftwarden.findings.model import EVENT_HISTORY_LAG
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
 from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks
 
@@ -35,44 +38,82 @@ _READ_LAG: Final = timedelta(seconds=60)
 def read_marks(history: EventHistory, account: str, region: str, previous: RegionMarks | None) -> RegionMarks:
     """Add the writes since the previous run. A failed or incomplete read is returned in `problem`."""
     now = datetime.now(UTC)
-    until, repeated, recent = map(format_timestamp, (now, now - EVENT_HISTORY_LAG, now - _READ_LAG))
+    until = format_timestamp(now)
     before = previous or RegionMarks(account=account, region=region, read_until=until)
+    # Consecutive windows overlap, because event history shows some writes late.
     since = shift_timestamp(min(before.read_until, until), -EVENT_HISTORY_LAG)
-    covered = before.covered
-    known = set(before.event_ids)
-    event_ids = []
-    written = set[str]()
+
+    collector = _WriteCollector(before, now)
     problem = ""
-    writes = defaultdict(set, {source: set(windows) for source, windows in before.writes.items()})
     try:
         for record in history.iter_writes(region, (since, shift_timestamp(until))):
-            at = str(record.get("eventTime", until))
-            event_id = str(record.get("eventID") or "")
-            # This run's scan may not see a recent write yet, so the write counts as new again later.
-            key = f"{event_id} recent" if at > recent else event_id
-            if key not in known:
-                written |= list_record_marks(record)
-            for source in list_written_sources(record):
-                writes[source].add((at, shift_timestamp(at)))
-            if not record.get("eventSource") or len(writes) > _MAX_SERVICES:
-                problem = "Event history has writes to unknown services"
-                break
-            if event_id and at >= repeated:
-                event_ids.append(key)
+            collector.add(record)
     except (EventHistoryError, DriftwardenError) as error:
         problem = str(error)
     seen_at = format_precise_timestamp(datetime.now(UTC))
+
+    # After a problem or in the first run, any service may have had a write.
+    unknown_at = seen_at
+    services = {}
+    writes = {}
+    if problem:
+        covered_since = until
+    else:
+        services = before.services | dict.fromkeys(sorted(collector.marks), seen_at)
+        writes = {source: _merge(collector.windows[source], now) for source in sorted(collector.windows)}
+        covered_since = since
+        if before.covered:
+            covered_since, _ = before.covered
+            unknown_at = before.unknown_at
+
     return before.model_copy(
         update={
             "read_until": until,
-            "event_ids": event_ids[:_MAX_EVENT_IDS],
-            "services": {} if problem else before.services | dict.fromkeys(sorted(written), seen_at),
-            "unknown_at": seen_at if problem or not covered else before.unknown_at,
+            "event_ids": collector.event_ids[:_MAX_EVENT_IDS],
+            "services": services,
+            "unknown_at": unknown_at,
             "problem": problem,
-            "covered": (until if problem else covered[0] if covered else since, until),
-            "writes": {} if problem else {name: _merge(writes[name], now) for name in sorted(writes)},
+            "covered": (covered_since, until),
+            "writes": writes,
         }
     )
+
+
+class _WriteCollector:
+    """Summarizes the records that one run reads.
+
+    Attributes:
+        marks: The marks of the writes that the previous run did not see.
+        windows: The times of all writes, including those of earlier runs, by `eventSource`.
+        event_ids: The writes that the next run will read again.
+    """
+
+    def __init__(self, before: RegionMarks, now: datetime) -> None:
+        self.marks: set[str] = set()
+        self.windows = {source: set(windows) for source, windows in before.writes.items()}
+        self.event_ids: list[str] = []
+        self._known_ids = set(before.event_ids)
+        self._now = format_timestamp(now)
+        self._next_window_start = format_timestamp(now - EVENT_HISTORY_LAG)
+        self._readable_until = format_timestamp(now - _READ_LAG)
+
+    def add(self, record: Record) -> None:
+        """Add one write. Raises EventHistoryError if its service is unknown."""
+        at = str(record.get("eventTime", self._now))
+        event_id = str(record.get("eventID") or "")
+        key = event_id
+        if at > self._readable_until:
+            # This run's scan may not see a recent write yet, so the write counts as new again later.
+            key = f"{event_id} recent"
+        if key not in self._known_ids:
+            self.marks |= list_record_marks(record)
+
+        for source in list_written_sources(record):
+            self.windows.setdefault(source, set()).add((at, shift_timestamp(at)))
+        if not record.get("eventSource") or len(self.windows) > _MAX_SERVICES:
+            raise EventHistoryError("Event history has writes to unknown services")
+        if event_id and at >= self._next_window_start:
+            self.event_ids.append(key)
 
 
 def _merge(windows: Collection[Window], now: datetime) -> list[Window]:
@@ -82,8 +123,10 @@ def _merge(windows: Collection[Window], now: datetime) -> list[Window]:
         start, end = map(parse_timestamp, gap)
         return (end - start) / (abs(now - start) + EVENT_HISTORY_LAG)
 
-    whole = (min(windows)[0], max(end for _, end in windows))
-    return subtract_windows(whole, heapq.nlargest(_MAX_GAPS, subtract_windows(whole, windows), key=rate_gap))
+    whole = (min(start for start, _ in windows), max(end for _, end in windows))
+    gaps = subtract_windows(whole, windows)
+    kept_gaps = heapq.nlargest(_MAX_GAPS, gaps, key=rate_gap)
+    return subtract_windows(whole, kept_gaps)
 
 
 def list_marked_services(
@@ -98,10 +141,12 @@ def list_marked_services(
     """
     if region not in marks or any(at < marks[region].unknown_at for at in read_at.values()):
         return None
-    return [
-        source
-        for source, at in sorted(read_at.items())
-        if (found := marks.get(get_source_region(source, region))) is None
-        # Cloud Control logs a write to a global service in the caller's region.
-        or at < max(found.unknown_at, found.services.get(source, ""), marks[region].services.get(source, ""))
-    ]
+    return [source for source, at in sorted(read_at.items()) if _is_marked(source, at, region, marks)]
+
+
+def _is_marked(source: str, read_at: str, region: str, marks: Mapping[str, RegionMarks]) -> bool:
+    home = marks.get(get_source_region(source, region))
+    if home is None or read_at < home.unknown_at:
+        return True
+    # Cloud Control logs a write to a global service in the caller's region.
+    return any(read_at < item.services.get(source, "") for item in (home, marks[region]))

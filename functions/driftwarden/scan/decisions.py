@@ -23,7 +23,6 @@ from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.resource.result import ResourceScanResult
 
 _UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
-_RULES_BY_SOURCE: Final = {Source.SNAPSHOT: "It changed since the scanner's snapshot"}
 _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
     Kind.ADDITION: "This stack does not declare it",
@@ -46,8 +45,10 @@ class Explanation(NamedTuple):
     evidence: str = ""
 
     def __str__(self) -> str:
-        origin = ": ".join(filter(None, (self.source, self.evidence)))
-        return f"{self.path}: {self.verdict}. {self.rule}{origin and f' [{origin}]'}"
+        text = f"{self.path}: {self.verdict}. {self.rule}"
+        if origin := [part for part in (self.source, self.evidence) if part]:
+            text += f" [{': '.join(origin)}]"
+        return text
 
     def to_json(self) -> dict[str, object]:
         """Return the object that `compare --why` prints."""
@@ -59,50 +60,58 @@ class Explanation(NamedTuple):
 def explain_result(result: ResourceScanResult) -> list[Explanation]:
     """Return the decision about each value of a resource that was scanned with `records_decisions`."""
     found = [_explain_difference(item) for item in result.differences]
-    found += (
-        Decision(
-            gap.path, Verdict.NOT_CHECKED, f"{gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)}."
-        )
-        for gap in result.resource.gaps
-    )
+    for gap in result.resource.gaps:
+        reason = gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)
+        found.append(Decision(gap.path, Verdict.NOT_CHECKED, f"{reason}."))
     settled = [item.path for item in found]
     compared = [item for item in result.decisions if not is_within(item.path, settled)]
+
     # The other elements of a list that differs were compared without recording.
     covered = {*settled, *(item.parent.path for item in result.differences if item.parent)}
     root = get_root_context(result.record.resource_type)
-    names = {alternate: name for name, alternate in root.rules.alternates.items()}
-    live = result.live or {}
-    live = {
-        names[key] if names.get(key) in result.record.baseline.keys() - live else key: live[key]
-        for key in live
-    }
-    unchecked = [*_iter_unchecked((), live, compared, covered)]
-    compared += (Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked)
+    unchecked_paths = _iter_unchecked((), _use_declared_names(result, root), compared, covered)
+    unchecked = [Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
+
     printed = {item.path: item.printed_path or result.mask_path(item) for item in result.differences}
-    return sorted(
-        Explanation(
-            format_path(printed.get(item.path) or result.mask_path(Difference(path=item.path))),
-            item.verdict,
-            *_describe(root, item),
-        )
-        for item in _merge([*found, *compared])
-    )
+    explanations = []
+    for decision in _merge([*found, *compared, *unchecked]):
+        path = printed.get(decision.path) or result.mask_path(Difference(path=decision.path))
+        explanations.append(_build_explanation(format_path(path), root, decision))
+    return sorted(explanations)
+
+
+def _use_declared_names(result: ResourceScanResult, root: PropertyContext) -> dict[str, Any]:
+    """Return the live properties. One that has two names gets the name that the baseline uses."""
+    live = result.live or {}
+    other_names = {alternate: name for name, alternate in root.rules.alternates.items()}
+    missing = result.record.baseline.keys() - live.keys()
+    renamed = {}
+    for name, value in live.items():
+        if other_names.get(name) in missing:
+            renamed[other_names[name]] = value
+        else:
+            renamed[name] = value
+    return renamed
 
 
 def _explain_difference(difference: Difference) -> Decision:
-    if difference.suppression and difference.is_expected:
-        by = difference.suppression.by
-        at = difference.suppression.at
-        is_foreign = difference.suppression.kind is SuppressionKind.OTHER_STACK
-        rule = f"Declared by {by}." if is_foreign else f"The value was accepted by {by} at {at}."
-        if difference.suppression.recheck_at:
-            rule = f"It is a {difference.suppression.reason}."
+    suppression = difference.suppression
+    if suppression and difference.is_expected:
+        if suppression.recheck_at:
+            rule = f"It is a {suppression.reason}."
+        elif suppression.kind is SuppressionKind.OTHER_STACK:
+            rule = f"Declared by {suppression.by}."
+        else:
+            rule = f"The value was accepted by {suppression.by} at {suppression.at}."
         return Decision(difference.path, Verdict.EXPLAINED, rule)
-    rule = _RULES_BY_SOURCE.get(difference.source) or _RULES_BY_KIND.get(
-        difference.kind, "No rule treats these values as equivalent"
-    )
-    note = describe_ownership(difference)
-    return Decision(difference.path, Verdict.DIFFERS, f"{rule}; {note}." if note else f"{rule}.")
+
+    if difference.source is Source.SNAPSHOT:
+        rule = "It changed since the scanner's snapshot"
+    else:
+        rule = _RULES_BY_KIND.get(difference.kind, "No rule treats these values as equivalent")
+    if note := describe_ownership(difference):
+        rule += f"; {note}"
+    return Decision(difference.path, Verdict.DIFFERS, f"{rule}.")
 
 
 def _iter_unchecked(
@@ -114,48 +123,83 @@ def _iter_unchecked(
         return
     if path and not (decisions or overlaps(path, covered)):
         yield path
-    elif isinstance(live := try_parse_json(live), Mapping | list):
-        for key, item in live.items() if isinstance(live, Mapping) else enumerate(live):
+        return
+
+    value = try_parse_json(live)
+    if isinstance(value, list):
+        value = dict(enumerate(value))
+    if isinstance(value, Mapping):
+        for key, item in value.items():
             yield from _iter_unchecked((*path, key), item, decisions, covered)
 
 
 def _merge(decisions: Sequence[Decision]) -> list[Decision]:
     """Keep the first rule per path. Nothing that contains an edited or unchecked value is accepted."""
-    doubtful = {
-        item.path[:n] for item in decisions if not item.verdict.is_accepted for n in range(len(item.path) + 1)
-    }
+    doubtful: set[Path] = set()
+    for item in decisions:
+        if not item.verdict.is_accepted:
+            doubtful.update([*_list_ancestors(item.path), item.path])
+
     merged: dict[Path, Decision] = {}
     for item in sorted(decisions, key=lambda item: item.verdict is Verdict.EQUAL):
         if not (item.verdict.is_accepted and item.path in doubtful):
             merged.setdefault(item.path, item)
 
     def is_implied(item: Decision) -> bool:
-        parents = filter(None, (merged.get(item.path[:n]) for n in range(len(item.path))))
+        parents = [merged[path] for path in _list_ancestors(item.path) if path in merged]
         return any(item.verdict is Verdict.EQUAL or item.rule == parent.rule for parent in parents)
 
     return [item for item in merged.values() if not is_implied(item)]
 
 
-def _describe(prop: PropertyContext, decision: Decision) -> tuple[str, str, str]:
-    """Return a decision's rule with the kind of comparison, where the rule is defined, and its evidence."""
+def _list_ancestors(path: Path) -> list[Path]:
+    return [path[:length] for length in range(len(path))]
+
+
+def _build_explanation(path: PrintedPath, root: PropertyContext, decision: Decision) -> Explanation:
+    """Add the kind of comparison to a decision, where its rule is defined, and the rule's evidence."""
     if not (decision.origin or decision.verdict is Verdict.DIFFERS):
-        return decision.rule, "", ""
+        return Explanation(path, decision.verdict, decision.rule)
+
+    prop = root
     for step in decision.path:
-        prop = prop.get_child(step) if isinstance(step, str) else prop.element
+        if isinstance(step, str):
+            prop = prop.get_child(step)
+        else:
+            prop = prop.element
+
+    rule = decision.rule
+    if comparison := _describe_comparison(prop):
+        rule = f"{rule.rstrip('.')} (compared as {comparison})."
     spec = get_declaration(prop.rules.schema.name)
-    shape = prop.shape
-    kind = prop.declared_kind or prop.value_kind or (ComparisonKind.SET if shape.unordered else None)
-    name = (
-        f"a list keyed by {', '.join(kind.key_fields)}"
-        if isinstance(kind, KeyedList)
-        else kind and kind.value
-    )
-    rule = f"{decision.rule.rstrip('.')} (compared as {name})." if name else decision.rule
     if spec and prop.declaration.has_comparison_rules:
-        return rule, find_source_file(spec), prop.declaration.evidence
+        return Explanation(path, decision.verdict, rule, find_source_file(spec), prop.declaration.evidence)
+    return Explanation(path, decision.verdict, rule, _locate_general_rule(prop, decision))
+
+
+def _describe_comparison(prop: PropertyContext) -> str:
+    kind = prop.declared_kind or prop.value_kind
+    if isinstance(kind, KeyedList):
+        return f"a list keyed by {', '.join(kind.key_fields)}"
+    if kind:
+        return kind.value
+    if prop.shape.unordered:
+        return ComparisonKind.SET.value
+    return ""
+
+
+def _locate_general_rule(prop: PropertyContext, decision: Decision) -> str:
+    """Return the `Explanation.source` for a property that declares no comparison rule of its own."""
+    shape = prop.shape
     if prop.value_kind:
-        return rule, _SCHEMA if shape.is_resource_reference or shape.format else "compare/name_rules.py", ""
+        if shape.is_resource_reference or shape.format:
+            return _SCHEMA
+        return "compare/name_rules.py"
     by_schema = prop.read_only or prop.create_only or shape.unordered or shape.has_default()
     if by_schema and decision.origin != "compare/values.py":
-        return rule, _SCHEMA, ""
-    return rule, decision.origin or (find_source_file(spec) if spec else _SCHEMA), ""
+        return _SCHEMA
+    if decision.origin:
+        return decision.origin
+    if spec := get_declaration(prop.rules.schema.name):
+        return find_source_file(spec)
+    return _SCHEMA

@@ -85,6 +85,7 @@ class BatchScan:
         scan_one = ResourceScanner.detect_drift
         if settings.compare_snapshot:
             scan_one = ResourceScanner.scan_resource
+
         if preview:
             compared: list[list[ResourceScanResult]] = [[] for _ in scanners]
 
@@ -208,8 +209,11 @@ def _finish_comparison(
     for scanner in scanners:
         resolver.register_stack_secrets(scanner.state, only_needed=True)
     register_unneeded_secrets(resolver, scanners, found)
-    found = [_compare_with_snapshot(*pair, settings) for pair in zip(scanners, found, strict=True)]
-    return [_verify_results(*pair) for pair in zip(scanners, found, strict=True)]
+    found = [
+        _compare_with_snapshot(scanner, results, settings)
+        for scanner, results in zip(scanners, found, strict=True)
+    ]
+    return [_verify_results(scanner, results) for scanner, results in zip(scanners, found, strict=True)]
 
 
 def _verify_results(
@@ -230,7 +234,10 @@ def _build_reports(
     for scanner, results in zip(scanners, found, strict=True):
         read_other_sources(scanner, settings.only, results)
     usage = settings.rule_use or RuleUsage()
-    stacks = [_evaluate_stack(*pair, settings, usage) for pair in zip(scanners, found, strict=True)]
+    stacks = [
+        _evaluate_stack(scanner, results, settings, usage)
+        for scanner, results in zip(scanners, found, strict=True)
+    ]
     for stack in stacks:
         log_outcomes(stack.report.ref.name, stack.results)
     return stacks
@@ -242,19 +249,19 @@ def _compare_with_snapshot(
     """Add what the snapshot shows. It is untrusted, so it stays out of everything that builds a request."""
     if settings.compare_snapshot is None:
         return results
-    return [
-        replace(
-            after,
-            record=before.record,
-            resolved_baseline=before.resolved_baseline,
-            read_context=before.read_context,
-            copies=before.copies,
-            without_snapshot=before.differences,
-        )
-        if before.resolved_baseline and after.resolved_baseline
-        else replace(after, without_snapshot=before.differences)
-        for before, after in zip(results, settings.compare_snapshot(scanner, results), strict=True)
-    ]
+    merged = []
+    for before, after in zip(results, settings.compare_snapshot(scanner, results), strict=True):
+        result = replace(after, without_snapshot=before.differences)
+        if before.resolved_baseline and after.resolved_baseline:
+            result = replace(
+                result,
+                record=before.record,
+                resolved_baseline=before.resolved_baseline,
+                read_context=before.read_context,
+                copies=before.copies,
+            )
+        merged.append(result)
+    return merged
 
 
 def _create_scanners(
@@ -336,12 +343,19 @@ def _evaluate_stack(
     only = settings.only
     redactor = scanner.resolver.redactor
     evaluator = _create_evaluator(scanner, settings, usage)
-    results = tuple(
-        map(evaluator.evaluate, found if settings.includes_unsettled else map(exclude_unsettled, found))
-    )
+
+    included = found
+    if not settings.includes_unsettled:
+        included = [exclude_unsettled(result) for result in found]
+    results = tuple(map(evaluator.evaluate, included))
     unread = [evaluator.evaluate(r) for r in iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
-    warnings = (*state.warnings, *([PARTIAL_SCAN_WARNING] if only else ()), *evaluator.iter_warnings(ordered))
+
+    warnings = list(state.warnings)
+    if only:
+        warnings.append(PARTIAL_SCAN_WARNING)
+    warnings += evaluator.iter_warnings(ordered)
+
     report = StackReport(
         ref=state.ref,
         findings=tuple(finding for result in ordered for finding in result.findings),

@@ -59,7 +59,7 @@ class EventHistory:
         self.clients = clients
         self._deadline = deadline
         self._load_marks = load_marks
-        self._read: dict[str, list[Window]] = defaultdict(list)
+        self._read_windows: dict[str, list[Window]] = defaultdict(list)
         self._records: dict[str, dict[str, Record]] = defaultdict(dict)
         self._searched: set[tuple[str, Window]] = set()
         self._error: EventHistoryError | None = None
@@ -80,11 +80,15 @@ class EventHistory:
         Raises:
             EventHistoryError: This or an earlier request failed, or the budget was exceeded.
         """
-        key, value = ("ResourceName", name) if name else ("ReadOnly", "false")
+        if name:
+            attribute = {"AttributeKey": "ResourceName", "AttributeValue": name}
+        else:
+            attribute = {"AttributeKey": "ReadOnly", "AttributeValue": "false"}
+        start, end = window
         request: dict[str, Any] = {
-            "LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}],
-            "StartTime": parse_timestamp(max(window[0], shift_timestamp(window[1], -EVENT_RETENTION))),
-            "EndTime": parse_timestamp(window[1]),
+            "LookupAttributes": [attribute],
+            "StartTime": parse_timestamp(max(start, shift_timestamp(end, -EVENT_RETENTION))),
+            "EndTime": parse_timestamp(end),
             "MaxResults": 50,
         }
         while self._pages < max_pages:
@@ -129,19 +133,28 @@ class EventHistory:
         regions = dict.fromkeys((home, region))
         is_complete = True
         for place in regions:
-            marks = self._marks.get(place)
-            idle = marks.list_idle_windows(source, skips_latest=skips_latest) if marks else []
-            for part in reversed(subtract_windows(window, [*idle, *self._read[place]])):
+            skipped = list(self._read_windows[place])
+            if marks := self._marks.get(place):
+                skipped = marks.list_idle_windows(source, skips_latest=skips_latest) + skipped
+            for part in reversed(subtract_windows(window, skipped)):
                 if self._collect(place, part, max_pages):
-                    self._read[place].append(part)
+                    self._read_windows[place].append(part)
                 else:
                     is_complete = False
-        for name in () if is_complete else names:
+        if not is_complete:
+            self._search_by_name(home, window, names)
+
+        start, end = window
+        records = [record for place in regions for record in self._records[place].values()]
+        in_window = [record for record in records if start <= record.get("eventTime", start) < end]
+        return in_window, is_complete
+
+    def _search_by_name(self, region: str, window: Window, names: Iterable[str]) -> None:
+        """Read one page for each resource name, beyond the budget."""
+        for name in names:
             if (name, window) not in self._searched and len(self._searched) < _MAX_NAME_SEARCHES:
                 self._searched.add((name, window))
-                self._collect(home, window, self._pages + 1, name)
-        records = (record for place in regions for record in self._records[place].values())
-        return [r for r in records if window[0] <= r.get("eventTime", window[0]) < window[1]], is_complete
+                self._collect(region, window, self._pages + 1, name)
 
     def _collect(self, region: str, window: Window, max_pages: int, name: str = "") -> bool:
         """Keep the records of a search in memory, and return whether it was complete."""
@@ -170,7 +183,9 @@ class EventHistory:
             return self.clients.retrying_client("cloudtrail", region).lookup_events(**request)
         except (BotoCoreError, ClientError) as error:
             code = get_error_code(error) or type(error).__name__
-            advice = "allow cloudtrail:LookupEvents" if code in ACCESS_DENIED_CODES else "try again later"
+            advice = "try again later"
+            if code in ACCESS_DENIED_CODES:
+                advice = "allow cloudtrail:LookupEvents"
             self._error = EventHistoryError(f"CloudTrail lookup failed ({code}); {advice}")
             raise self._error from error
 
@@ -178,7 +193,8 @@ class EventHistory:
 def _parse_record(event: Mapping[str, Any]) -> Record:
     """Decode an event's record. If it is malformed, the event's summary still names the call."""
     with suppress(ValueError, RecursionError):
-        if isinstance(record := json.loads(event.get("CloudTrailEvent", "")), dict):
+        record = json.loads(event.get("CloudTrailEvent", ""))
+        if isinstance(record, dict):
             return record
     return {
         "eventID": event.get("EventId"),

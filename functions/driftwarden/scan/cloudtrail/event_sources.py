@@ -63,29 +63,37 @@ def get_event_source(resource_type: str) -> str:
     """Return the `eventSource` of a resource type's own service, such as `sqs.amazonaws.com`."""
     if resource_type.startswith("AWS::Cognito::IdentityPool"):
         return "cognito-identity" + _SUFFIX
-    if resource_type.startswith("Custom::") and (reader := get_declaration(resource_type)):
-        return reader.service + _SUFFIX
+    if resource_type.startswith("Custom::"):
+        reader = get_declaration(resource_type)
+        if reader:
+            return reader.service + _SUFFIX
     service = resource_type.removeprefix("AWS::").partition("::")[0]
+    if service in _EVENT_SOURCES:
+        return _EVENT_SOURCES[service] + _SUFFIX
+
     # A second version of a service, such as `ApiGatewayV2`, logs under the name of the first.
     name = service.removesuffix("V2").lower()
-    schema = get_schema(resource_type)
     # IAM actions have the hyphens: `NetworkFirewall` is `network-firewall`.
-    actions = (*schema.read_actions, *schema.update_actions) if schema else ()
-    prefixes = (action.partition(":")[0] for action in actions)
-    hyphenated = next((prefix for prefix in prefixes if prefix.replace("-", "") == name), name)
-    return _EVENT_SOURCES.get(service, hyphenated) + _SUFFIX
+    if schema := get_schema(resource_type):
+        for action in (*schema.read_actions, *schema.update_actions):
+            prefix = action.partition(":")[0]
+            if prefix.replace("-", "") == name:
+                return prefix + _SUFFIX
+    return name + _SUFFIX
 
 
 @cache
 def list_read_actions(resource_type: str) -> tuple[str, ...]:
     """Return the IAM actions with which a type's reader or schema reads its settings."""
-    schema = get_schema(resource_type)
-    parent = find_parent_type(resource_type)
-    actions = list(schema.read_actions if schema else ())
+    actions: list[str] = []
+    if schema := get_schema(resource_type):
+        actions += schema.read_actions
     if spec := get_declaration(resource_type):
-        listings = (call for children in (parent.children if parent else ()) for call in children.calls)
-        calls = (*spec.calls, *spec.extra_read_calls, *listings)
-        actions += (get_iam_action(call.service or spec.service, call.operation) for call in calls)
+        calls = [*spec.calls, *spec.extra_read_calls]
+        if parent := find_parent_type(resource_type):
+            for collection in parent.children:
+                calls += collection.calls
+        actions += [get_iam_action(call.service or spec.service, call.operation) for call in calls]
     return tuple(action for action in actions if not action.startswith(_SUPPORTING_ACTIONS))
 
 
@@ -95,9 +103,10 @@ def list_event_sources(resource_type: str) -> frozenset[str]:
 
     For example, the capacity of an `AWS::DynamoDB::GlobalTable` is set through Application Auto Scaling.
     """
-    prefixes = {action.partition(":")[0] for action in list_read_actions(resource_type)}
-    others = [*map(str.lower, prefixes), *([_MULTI_REGION] if _MULTI_REGION in resource_type else ())]
-    return frozenset({get_event_source(resource_type), *map(_to_event_source, others)})
+    prefixes = {action.partition(":")[0].lower() for action in list_read_actions(resource_type)}
+    if _MULTI_REGION in resource_type:
+        prefixes.add(_MULTI_REGION)
+    return frozenset({get_event_source(resource_type), *map(_to_event_source, prefixes)})
 
 
 def list_written_sources(record: Mapping[str, Any]) -> set[str]:
@@ -107,13 +116,20 @@ def list_written_sources(record: Mapping[str, Any]) -> set[str]:
     """
     service = str(record.get("eventSource")).removesuffix(_SUFFIX)
     request = record.get("requestParameters")
-    arns = iter_strings(request) if service == "tagging" else ()
-    names = [service, *(match[1] for arn in arns if (match := re.match(r"arn:[\w-]+:([\w-]{1,40}):", arn)))]
+    sources = {_to_event_source(service)}
+    if service == "tagging":
+        for text in iter_strings(request):
+            if arn := re.match(r"arn:[\w-]+:(?P<service>[\w-]{1,40}):", text):
+                sources.add(_to_event_source(arn["service"]))
+    if service in ("cloudcontrolapi", "cloudformation"):
+        for resource_type in iter_strings(get_value(request, ("typeName",))):
+            sources.add(get_event_source(resource_type))
     if _MULTI_REGION in str(record.get("eventName")):
-        names.append(_MULTI_REGION)
-    types = get_value(request, ("typeName",)) if service in ("cloudcontrolapi", "cloudformation") else None
-    sources = {*map(_to_event_source, names), *map(get_event_source, iter_strings(types))}
-    return sources - {CLOUD_CONTROL} or sources
+        sources.add(_to_event_source(_MULTI_REGION))
+
+    if len(sources) > 1:
+        sources.discard(CLOUD_CONTROL)
+    return sources
 
 
 def _to_event_source(prefix: str) -> str:

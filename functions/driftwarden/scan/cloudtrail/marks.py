@@ -34,6 +34,8 @@ _ANY_INSTANCE: Final = "ec2:instances"
 """The mark of the resources that read or refer to an instance, a network interface or a volume."""
 _INSTANCE_READ: Final = re.compile(r"ec2:Describe(Instances|NetworkInterfaces|Snapshots|Volumes)")
 _INSTANCE_ID: Final = re.compile(r"(i|eni|vol)-[0-9a-f]+")
+_END_OF_TIME: Final = "~"
+"""Sorts after every timestamp."""
 _ID_GROUPS: Final = 64
 """Ids share marks, so that a region's marks stay few and hold no request value."""
 
@@ -66,36 +68,54 @@ class RegionMarks(ExtensibleModel):
     @property
     def warning(self) -> str:
         """A sentence about `problem`, or "" if there is none."""
+        if not self.problem:
+            return ""
         effect = f"Each run scans all resources that {self.region} logs for account {self.account}"
-        return self.problem and f"{effect}. {self.problem}."
+        return f"{effect}. {self.problem}."
 
     def list_idle_windows(self, source: str, *, skips_latest: bool) -> list[Window]:
         """Return the times without a write to a service. `skips_latest` counts unseen writes as none."""
         if not self.covered:
             return []
-        end = "~" if skips_latest else shift_timestamp(self.covered[1], -EVENT_HISTORY_LAG)
+        start, read_until = self.covered
+        if skips_latest:
+            end = _END_OF_TIME
+        else:
+            end = shift_timestamp(read_until, -EVENT_HISTORY_LAG)
         writes = [*self.writes.get(source, ()), *self.writes.get(CLOUD_CONTROL, ())]
-        return subtract_windows((self.covered[0], end), writes)
+        return subtract_windows((start, end), writes)
 
 
 def list_record_marks(record: Mapping[str, Any]) -> set[str]:
     """Return the marks that a configuration change sets."""
     if not is_routine_ec2_call(record):
         return list_written_sources(record)
+    marks = _list_id_marks(record.get("requestParameters"))
     # A request can name only a part of an instance, such as its network interface, whose id no stack records.
     # These AWS services change only their own parts.
-    others = set() if is_invoked_by(record, EC2_MANAGERS) else {_ANY_INSTANCE}
-    return _list_id_marks(record.get("requestParameters")) | others
+    if not is_invoked_by(record, EC2_MANAGERS):
+        marks.add(_ANY_INSTANCE)
+    return marks
 
 
 def list_resource_marks(resource: ResourceState) -> set[str]:
     """Return the marks after which a resource must be read again."""
-    sources = list_event_sources(resource.resource_type)
-    ids = _list_id_marks([resource.physical_id, resource.properties]) if EC2 in sources else set()
+    marks = set(list_event_sources(resource.resource_type))
+    id_marks: set[str] = set()
+    if EC2 in marks:
+        id_marks = _list_id_marks([resource.physical_id, resource.properties])
     reads_instances = any(map(_INSTANCE_READ.fullmatch, list_read_actions(resource.resource_type)))
-    return {*sources, *ids, *([_ANY_INSTANCE] if ids or reads_instances else ())}
+    if id_marks or reads_instances:
+        marks.add(_ANY_INSTANCE)
+    return marks | id_marks
 
 
 def _list_id_marks(value: object) -> set[str]:
-    ids = filter(None, map(_INSTANCE_ID.fullmatch, iter_strings(value)))
-    return {f"ec2:{found[1]}-{zlib.crc32(found[0].encode()) % _ID_GROUPS}" for found in ids}
+    """Return a mark such as `ec2:eni-17` for each id of an instance, network interface or volume."""
+    marks = set()
+    for text in iter_strings(value):
+        if _INSTANCE_ID.fullmatch(text):
+            kind = text.partition("-")[0]
+            group = zlib.crc32(text.encode()) % _ID_GROUPS
+            marks.add(f"ec2:{kind}-{group}")
+    return marks

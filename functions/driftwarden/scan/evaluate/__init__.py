@@ -1,1 +1,14 @@
-"""Turn differences into findings: rate them, apply rules and acceptances, and redact them."""
+"""Turn differences into findings: rate them, apply rules and acceptances, and redact them.
+
+First, `unsettled.py` turns the differences that a failed cdkd deploy may explain into gaps. `evaluation.py`
+then runs these steps for each resource:
+
+1. Rate each difference, and name the custom resources that may have made it (`custom_resources.py`,
+   `mentions.py`).
+2. Apply acceptances, ignore rules and severity overrides (`rules.py`, `changed_parts.py`).
+3. Redact each difference into a finding, and give it an id (`finding_ids.py`).
+4. Add the resource's physical id and console link (`identifiers.py`).
+
+Two modules are about the rule file itself. `rule_checks.py` finds what a rule can match, and
+`rule_changes.py` records each change of the file.
+"""

@@ -110,6 +110,7 @@ def _pair_changed(expected: list[_Value], live: list[_Value]) -> Iterator[tuple[
             remaining.remove(same)
         else:
             changed.append(new)
+
     for new in changed:
         previous = next((old for old in remaining if old.key == new.key), None)
         if previous:

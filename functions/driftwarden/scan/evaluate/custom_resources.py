@@ -25,8 +25,9 @@ class CustomResources:
         self._context = context
 
     def describe(self, record: ResourceState) -> str:
-        """Return which of them name a resource, or the target whose id it shares, or ""."""
+        """Return a note about the custom resources whose properties name a resource, or ""."""
         authors = self._authors_by_target.get(record.logical_id, {})
+        # An attachment, such as a bucket policy, has no name of its own. Use that of its target.
         if self._authors_by_target and not list_names(record):
             for name, others in self._authors_by_target.items():
                 if self._context.siblings[name].physical_id == record.physical_id:
@@ -52,7 +53,12 @@ class CustomResources:
         """Return whether `author` only makes API calls that read, or that the comparison accounts for."""
         context = self._context
         calls = [call for call in list_sdk_calls(context) if call.record.logical_id == author.logical_id]
-        return bool(calls) and (
-            all(_READ.match(c.operation) or updates_resource(c, record, context.region) for c in calls)
-            or any(author in list_owning_siblings(record, context, p) for p in list_shared_lists(record))
+        if not calls:
+            return False
+        if all(
+            _READ.match(call.operation) or updates_resource(call, record, context.region) for call in calls
+        ):
+            return True
+        return any(
+            author in list_owning_siblings(record, context, path) for path in list_shared_lists(record)
         )

@@ -8,14 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import partial
-from itertools import groupby
-from operator import itemgetter
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind, counts_as_drift
+from driftwarden.core.findings import (
+    Finding,
+    Kind,
+    ResourceResult,
+    Suppression,
+    SuppressionKind,
+    counts_as_drift,
+)
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.managed_stacks import find_managing_tool
@@ -68,7 +72,9 @@ class StackEvaluator:
             find_author=find_author,
         )
         self._rater = DifferenceRater(scanner)
-        self._rules_source = rules[0].source if rules else ""
+        self._rules_source = ""
+        if rules:
+            self._rules_source = rules[0].source
 
     def evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with rated differences, their findings and the resource's final outcome."""
@@ -83,34 +89,21 @@ class StackEvaluator:
         resource = result.resource
         if not (result.differences or resource.cause or resource.gaps or is_incomplete(resource)):
             return result
-        if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
-            reasons = (f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable)
-            reason = "; ".join(filter(None, (resource.reason, *reasons)))
-            resource = replace(
-                resource, outcome=Outcome.NOT_COMPARED, cause=NotComparedCause.REFUSED, reason=reason
-            )
-        redacted = self._scanner.resolver.redactor.redact_resource(resource)
-        resource = self._rules.acknowledge_gaps(result.record, redacted)
-        rate = partial(self._rater.classifier.rate_gap, result.record)
-        gaps = tuple(replace(gap, potential_severity=rate(gap.path)) for gap in resource.gaps)
+        resource = self._evaluate_gaps(result)
+
         differences = self._decide_all(result)
         stack = StackId.from_ref(self._scanner.state.ref, self._scanner.context.account_id or "")
         findings = tuple(assign_ids(stack, list(map(result.redact, differences))))
-        is_drifted = any(f.path and counts_as_drift(f, self._scanner.policy) for f in findings)
+        if any(finding.path and counts_as_drift(finding, self._scanner.policy) for finding in findings):
+            resource = replace(resource, outcome=Outcome.DRIFTED)
+
+        # A finding can be one element of a list. The report also has the whole list.
         parents = {
             item.parent.path: item.parent for item in differences if item.parent and not item.is_expected
         }
-        resource = replace(
-            resource,
-            outcome=Outcome.DRIFTED if is_drifted else resource.outcome,
-            gaps=gaps,
-            potential_severity=self._rater.classifier.get_max_level(resource.resource_type)
-            if resource.cause
-            else None,
-            lists={
-                whole.path: (whole.expected, whole.live) for whole in map(result.redact, parents.values())
-            },
-        )
+        lists = [result.redact(parent) for parent in parents.values()]
+        resource = replace(resource, lists={whole.path: (whole.expected, whole.live) for whole in lists})
+
         if resource.cause or any(not d.suppression or d.suppression.is_exception for d in differences):
             resource = add_identifiers(resource, self._scanner.state)
         return replace(
@@ -120,23 +113,47 @@ class StackEvaluator:
             findings=findings,
         )
 
+    def _evaluate_gaps(self, result: ResourceScanResult) -> ResourceResult:
+        """Apply the rules to what was not compared, and rate the worst change that it could hide."""
+        resource = result.resource
+        if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
+            reasons = [f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable]
+            if resource.reason:
+                reasons.insert(0, resource.reason)
+            resource = replace(
+                resource,
+                outcome=Outcome.NOT_COMPARED,
+                cause=NotComparedCause.REFUSED,
+                reason="; ".join(reasons),
+            )
+        redacted = self._scanner.resolver.redactor.redact_resource(resource)
+        resource = self._rules.acknowledge_gaps(result.record, redacted)
+
+        classifier = self._rater.classifier
+        gaps = tuple(
+            replace(gap, potential_severity=classifier.rate_gap(result.record, gap.path))
+            for gap in resource.gaps
+        )
+        potential_severity = None
+        if resource.cause:
+            potential_severity = classifier.get_max_level(resource.resource_type)
+        return replace(resource, gaps=gaps, potential_severity=potential_severity)
+
     def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
         """Yield the warnings about the stack's tool, rules and ownership for evaluated results."""
-        found = [
-            (r.record.logical_id, item) for r in results for item in r.differences if not item.suppression
-        ]
-        if found and (tool := find_managing_tool(self._scanner.state.ref)):
+        tool = find_managing_tool(self._scanner.state.ref)
+        differences = [item for result in results for item in result.differences]
+        if tool and not all(item.suppression for item in differences):
             yield tool.note
         yield from self._rules.warnings
-        yield from self._name_buckets(results)
-        unknown = sorted(
-            {(item.is_foreign.reason, name) for name, item in found if item.is_foreign.is_unknown}
-        )
-        for reason, entries in groupby(unknown, itemgetter(0)):
-            yield f"ownership could not be checked for {', '.join(name for _, name in entries)}. {reason}"
+        yield from self._iter_file_warnings(results)
+        yield from _iter_ownership_warnings(results)
 
-    def _name_buckets(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
-        """Any stack can have a deployment's name and outputs, so the reader must see whose files applied."""
+    def _iter_file_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
+        """Name the files in S3 whose rules or acceptances applied.
+
+        Any stack can have a deployment's name and outputs, so the reader must see whose files they are.
+        """
         findings = [finding for result in results for finding in result.findings]
         kinds = {f.suppression.kind for f in findings if f.suppression and f.suppression.is_exception}
         if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
@@ -146,7 +163,8 @@ class StackEvaluator:
         )
         if self._rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
             yield f"findings are ignored or rated by the rules in {self._rules_source}"
-        if SuppressionKind.ACCEPTANCE in kinds and (uri := self._scanner.state.acceptances_uri):
+        uri = self._scanner.state.acceptances_uri
+        if uri and SuppressionKind.ACCEPTANCE in kinds:
             yield f"findings are suppressed by the accepted values in {uri}"
 
     def _decide_all(self, result: ResourceScanResult) -> tuple[Difference, ...]:
@@ -170,12 +188,22 @@ class StackEvaluator:
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
         if is_minor and baseline and exposes_credential(difference, baseline, record):
             severity = _PLAINTEXT_CREDENTIAL
-        custom = "" if difference.is_expected else self._custom_resources.describe(record)
-        unsettled = UNSETTLED_REASON if find_unsettled(record, difference.path) else ""
-        unverified = _UNVERIFIED_NOTE if difference.is_unverified else ""
-        for note in filter(None, (unverified, describe_ownership(difference), custom, unsettled)):
+        for note in self._iter_notes(result, difference):
             severity = replace(severity, reason=f"{severity.reason}; {note}")
         return severity
+
+    def _iter_notes(self, result: ResourceScanResult, difference: Difference) -> Iterator[str]:
+        """Yield the reasons why a difference may not be a manual edit."""
+        if difference.is_unverified:
+            yield _UNVERIFIED_NOTE
+        if ownership := describe_ownership(difference):
+            yield ownership
+        if not difference.is_expected:
+            custom_resources = self._custom_resources.describe(result.record)
+            if custom_resources:
+                yield custom_resources
+        if find_unsettled(result.record, difference.path):
+            yield UNSETTLED_REASON
 
 
 def apply_selection(only: ResourceSelector, logical_id: str, difference: Difference) -> Difference:
@@ -185,6 +213,17 @@ def apply_selection(only: ResourceSelector, logical_id: str, difference: Differe
     return replace(difference, suppression=_NOT_SELECTED)
 
 
+def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[str]:
+    names_by_reason: dict[str, set[str]] = {}
+    for result in results:
+        for item in result.differences:
+            if not item.suppression and item.is_foreign.is_unknown:
+                names_by_reason.setdefault(item.is_foreign.reason, set()).add(result.record.logical_id)
+    for reason in sorted(names_by_reason):
+        names = ", ".join(sorted(names_by_reason[reason]))
+        yield f"ownership could not be checked for {names}. {reason}"
+
+
 def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
     """Set each difference's redacted path. Paths that redaction makes equal are numbered."""
     taken: dict[Path, set[str]] = {}
@@ -192,7 +231,8 @@ def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
         path = result.mask_path(difference)
         if path and isinstance(path[-1], str):
             keys = taken.setdefault(path[:-1], set())
-            keys.add(key := make_unique(path[-1], keys))
+            key = make_unique(path[-1], keys)
+            keys.add(key)
             path = RedactedPath((*path[:-1], key))
         yield replace(difference, printed_path=path)
 
@@ -201,7 +241,9 @@ def describe_ownership(difference: Difference) -> str:
     """Return how other stacks are involved in a difference, or ""."""
     # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
     if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
-        owner = f"stack {difference.owner_stack}" if difference.owner_stack else "another stack"
+        owner = "another stack"
+        if difference.owner_stack:
+            owner = f"stack {difference.owner_stack}"
         return f"ownership could not be checked, so {owner} may declare it"
     if difference.owner_stack:
         return f"stack {difference.owner_stack} declares it with another value; revert it there"

@@ -42,7 +42,8 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
         require_full_id(text)
         finding = by_id[complete_id(text, by_id)]
         siblings = [item for item in findings if item.logical_id == finding.logical_id]
-        if _list_identities(siblings)[[item.id for item in siblings].index(text)] is None:
+        position = [item.id for item in siblings].index(text)
+        if _list_identities(siblings)[position] is None:
             raise UsageError(
                 f"The id {text} selects nothing, because its masked entry cannot be told from others. "
                 f"Select the whole stack, or pass the path to --only: {format_location(finding)}"
@@ -55,16 +56,24 @@ def _list_identities(findings: Iterable[Finding]) -> list[str | None]:
     """Return the text that identifies each finding of a resource, or None if it looks like another one."""
     identities = list(map(_describe_identity, findings))
     counts = Counter(identities)
-    return [identity if counts[identity] == 1 else None for identity in identities]
+    for position, identity in enumerate(identities):
+        if counts[identity] > 1:
+            identities[position] = None
+    return identities
 
 
 def _describe_identity(finding: Finding) -> str | None:
-    if MASK not in (path := format_path(finding.path)):
+    path = format_path(finding.path)
+    if MASK not in path:
         return path
-    value = strip_fingerprints(to_json_value(finding.expected if finding.live is ABSENT else finding.live))
-    # The level from a rule file is left out, because the CLI can use another file than the scanner.
-    level = finding.severity.built_in_level or finding.severity.level
-    parts = [re.sub(r'~\d+("?)$', r"\1", path), finding.live is ABSENT, level, value]
+
+    is_removed = finding.live is ABSENT
+    shown = finding.expected if is_removed else finding.live
+    value = strip_fingerprints(to_json_value(shown))
     if value == MASK:
         return None
-    return json.dumps(parts, sort_keys=True)
+
+    unnumbered_path = re.sub(r'~\d+("?)$', r"\1", path)
+    # The level from a rule file is left out, because the CLI can use another file than the scanner.
+    level = finding.severity.built_in_level or finding.severity.level
+    return json.dumps([unnumbered_path, is_removed, level, value], sort_keys=True)

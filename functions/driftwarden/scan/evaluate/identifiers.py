@@ -30,18 +30,20 @@ def add_identifiers(resource: ResourceResult, state: StackState) -> ResourceResu
     is_secret = physical_id == MASK or any(
         text in decode_console_url(page) for text in list_secret_ids(record, state.records)
     )
-    url = "" if is_secret else build_console_url(state.ref.region, page)
+    url = ""
+    if not is_secret:
+        url = build_console_url(state.ref.region, page)
     return replace(resource, physical_id=physical_id, console_url=url, construct_path=record.construct_path)
 
 
 def _find_declared_page(record: ResourceState) -> str:
     """Fill in the type's `console_page`. Return "" if it has none, or a value is missing or secret."""
     declaration = get_declaration(record.resource_type)
-    page = declaration.console_page if declaration else ""
-    sources = {"id": record.physical_id.split("|"), "props": record.properties}
+    if declaration is None:
+        return ""
+    page = declaration.console_page
     for name in _PLACEHOLDER.findall(page):
-        path = tuple(int(part) if part.isdigit() else part for part in name.split("."))
-        value = record.physical_id if name == "id" else get_nested_value(sources, path)
+        value = _get_placeholder_value(record, name)
         if not isinstance(value, str) or is_hidden(value):
             return ""
         page = page.replace(f"{{{name}}}", _encode(value))
@@ -49,6 +51,20 @@ def _find_declared_page(record: ResourceState) -> str:
     if "#logsV2:" not in page:
         return page
     return page.replace("%", "$25")
+
+
+def _get_placeholder_value(record: ResourceState, name: str) -> object:
+    """Look up `id`, a part of a composite id such as `id.0`, or a property such as `props.Name`."""
+    if name == "id":
+        return record.physical_id
+    path: list[str | int] = []
+    for part in name.split("."):
+        if part.isdigit():
+            path.append(int(part))
+        else:
+            path.append(part)
+    sources = {"id": record.physical_id.split("|"), "props": record.properties}
+    return get_nested_value(sources, tuple(path))
 
 
 def _build_generic_page(record: ResourceState) -> str:

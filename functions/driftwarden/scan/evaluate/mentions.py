@@ -1,4 +1,7 @@
-"""Find the resources of a stack that a value names, by id, name, URL or ARN, also inside a document."""
+"""Find the resources of a stack that a value names, by id, name, URL or ARN, also inside a document.
+
+For example, a custom resource with the property `Target: arn:aws:s3:::logs/*` names the bucket `logs`.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,11 @@ from driftwarden.resources.spec.identity import classify_id
 _IDENTIFYING: Final = re.compile(r"(.*?)(?:name|id|identifier|arn|url)", re.IGNORECASE)
 _HOST_ATTRIBUTE: Final = re.compile(r"DNSName|DomainName|Endpoint")
 _DELIMITERS: Final = re.compile(r"""\s*["',;=\\]\s*""")
-_ARN: Final = re.compile(r"(?=arn:[\w-]+:([\w-]+):([\w*-]*):([\d*]*):(\S+))")
+_ARN: Final = re.compile(
+    r"(?=arn:[\w-]+:(?P<service>[\w-]+):(?P<region>[\w*-]*):(?P<account>[\d*]*):(?P<resource>\S+))"
+)
+"""The lookahead also finds an ARN inside another one."""
+_GENERATED_ID: Final = re.compile(r"(?=.*[a-z])(?=.*\d)[\w:/-]{6}")
 _KINDLESS_SERVICES: Final = ("s3", "sns", "sqs")
 """The services whose ARNs have the name directly after the account."""
 _IN_ADDRESS: Final = (
@@ -40,15 +47,20 @@ class StackNames:
         A name that several resources share means those that `author` depends on, or else all of them.
         """
         named: list[ResourceState] = []
-        for text in (part for whole in iter_strings(value) for part in _DELIMITERS.split(whole)):
-            found = {
-                record.logical_id: record
-                for name, record in self._names
-                if name in text and record.logical_id != author.logical_id and self._is_in(text, name, record)
-            }
-            known = [name for name in found if name in author.dependencies and "arn:" not in text]
-            named += (found[name] for name in known or found)
+        for whole in iter_strings(value):
+            for text in _DELIMITERS.split(whole):
+                named += self._find_in_text(text, author)
         return named
+
+    def _find_in_text(self, text: str, author: ResourceState) -> list[ResourceState]:
+        found = {}
+        for name, record in self._names:
+            if name in text and record.logical_id != author.logical_id and self._is_in(text, name, record):
+                found[record.logical_id] = record
+        dependencies = [record for record in found.values() if record.logical_id in author.dependencies]
+        if dependencies and "arn:" not in text:
+            return dependencies
+        return list(found.values())
 
     @cached_property
     def _names(self) -> list[tuple[str, ResourceState]]:
@@ -59,17 +71,24 @@ class StackNames:
         if classify_id(name) in ("arn", "url", "hex") or name.endswith(".amazonaws.com"):
             return bool(re.search(rf"(?<![\w-]){escaped}(?![\w-]|\.\w)", text))
         if "arn:" in text:
-            return any(self._is_own_arn(escaped, record, *parts) for parts in _ARN.findall(text))
+            return any(self._is_own_arn(escaped, record, arn) for arn in _ARN.finditer(text))
         return bool(re.fullmatch(_IN_ADDRESS % f"/?{escaped}", text))
 
-    def _is_own_arn(self, pattern: str, record: ResourceState, *parts: str) -> bool:
-        service, region, account, resource = parts
-        if region not in ("", "*", self.region) or account not in ("", "*", self.account or account):
+    def _is_own_arn(self, name_pattern: str, record: ResourceState, arn: re.Match[str]) -> bool:
+        if arn["region"] not in ("", "*", self.region):
+            return False
+        if self.account and arn["account"] not in ("", "*", self.account):
             return False
         namespace, _, own_kind = record.resource_type.lower().rpartition("::")
-        kind = "" if service in _KINDLESS_SERVICES else re.split("[/:]", resource)[0].replace("-", "")
-        is_own_type = service.partition("-")[0] in namespace and (kind in own_kind or own_kind in kind)
-        return is_own_type and bool(re.search(f"{'[/:]' if kind else '^'}{pattern}(?:[/:]|$)", resource))
+        if arn["service"].partition("-")[0] not in namespace:
+            return False
+
+        # Most ARNs have the kind of resource before its name, as in `table/orders`.
+        kind = re.split("[/:]", arn["resource"])[0].replace("-", "")
+        if not kind or arn["service"] in _KINDLESS_SERVICES:
+            return bool(re.match(f"{name_pattern}(?:[/:]|$)", arn["resource"]))
+        is_own_kind = kind in own_kind or own_kind in kind
+        return is_own_kind and bool(re.search(f"[/:]{name_pattern}(?:[/:]|$)", arn["resource"]))
 
 
 def list_names(record: ResourceState) -> set[str]:
@@ -78,33 +97,45 @@ def list_names(record: ResourceState) -> set[str]:
         return set()
     kind = record.resource_type.rpartition("::")[2].lower()
     own: set[str] = set()
-    borrowed: set[str] = set()
+    of_others: set[str] = set()
     for key, value in (*record.properties.items(), *record.attributes.items()):
-        match = _IDENTIFYING.fullmatch(key)
-        if isinstance(value, str) and (
-            (match and kind.endswith(match[1].lower()))
-            or (key in record.attributes and _HOST_ATTRIBUTE.search(key) and ".amazonaws.com" in value)
-        ):
+        if isinstance(value, str) and _is_own_name(record, kind, key, value):
             own.add(value)
-        elif match or "|" in record.physical_id or kind.startswith(key.lower().removesuffix("s")):
-            borrowed.update(iter_strings(value))
-    own |= {*_split_id(record.physical_id), *_split_id(record.source_id)} - borrowed
+        elif _may_name_another(record, kind, key):
+            of_others.update(iter_strings(value))
+    own |= {*_split_id(record.physical_id), *_split_id(record.source_id)} - of_others
+
     names = {name for text in own for name in (text, _shorten(text))}
     return {name.removesuffix(":*").lstrip("/") for name in names if "***" not in name} - {""}
+
+
+def _is_own_name(record: ResourceState, kind: str, key: str, value: str) -> bool:
+    """Return whether a field names the resource itself, as `QueueName` and `Arn` do for the kind `queue`."""
+    match = _IDENTIFYING.fullmatch(key)
+    if match and kind.endswith(match[1].lower()):
+        return True
+    return key in record.attributes and bool(_HOST_ATTRIBUTE.search(key)) and ".amazonaws.com" in value
+
+
+def _may_name_another(record: ResourceState, kind: str, key: str) -> bool:
+    """Return whether a field may name a parent or target, as `Queues` does for the kind `queuepolicy`."""
+    if _IDENTIFYING.fullmatch(key) or "|" in record.physical_id:
+        return True
+    return kind.startswith(key.lower().removesuffix("s"))
 
 
 def _split_id(physical_id: str) -> Iterator[str]:
     """Of a composite id, only the parts that AWS generated can identify the resource alone."""
     parts = re.split("[|,]", physical_id)
-    return (part for part in parts if len(parts) == 1 or re.search(r"(?=.*[a-z])(?=.*\d)[\w:/-]{6}", part))
+    return (part for part in parts if len(parts) == 1 or _GENERATED_ID.search(part))
 
 
 def _shorten(identifier: str) -> str:
     """Return the name in an ARN or a queue's URL, or "". A revision stays part of the name."""
     if match := _ARN.match(identifier):
-        if match[1] in _KINDLESS_SERVICES:
-            return match[4]
-        return re.sub("^[^/:]+[/:]", "", match[4])
+        if match["service"] in _KINDLESS_SERVICES:
+            return match["resource"]
+        return re.sub("^[^/:]+[/:]", "", match["resource"])
     if classify_id(identifier) != "url":
         return ""
     return identifier.rpartition("/")[2]

@@ -67,21 +67,18 @@ class RuleChangeRecorder:
 
         uri = self.control.ignore_rules_uri
         empty = RuleRecord(uri=uri, changed_at="", rules={})
-        return (
-            locate_record(self.bucket, build_rule_record_key(uri), empty, self.corrupt_prefix)
-            .load()
-            .update(update)
-        )
+        stored = locate_record(self.bucket, build_rule_record_key(uri), empty, self.corrupt_prefix).load()
+        return stored.update(update)
 
     def _is_current(self, record: RuleRecord, file: RuleFile) -> bool:
-        return record.invalid_etag == file.invalid_etag and (
-            file.is_lost
-            or (
-                not any(record.find_changes(_index_rules(file.rules), self.history))
-                and record.reminder_seconds == _get_reminder_seconds(file)
-                and (not self.rate_exclusion or record.exclusions == self._redact_exclusions(file))
-            )
-        )
+        if record.invalid_etag != file.invalid_etag:
+            return False
+        if file.is_lost:
+            return True  # There are no rules to compare.
+        added, removed = record.find_changes(_index_rules(file.rules), self.history)
+        if added or removed or record.reminder_seconds != _get_reminder_seconds(file):
+            return False
+        return self.rate_exclusion is None or record.exclusions == self._redact_exclusions(file)
 
     def _record_file(self, record: RuleRecord, file: RuleFile) -> tuple[RuleRecord, list[Notice]]:
         """Return the record of this file, and a notice for each change."""
@@ -90,9 +87,11 @@ class RuleChangeRecorder:
             notices.append(Notice(kind="corruptObject", message=self._redact(" ".join(file.problem))))
         if record.changed_at and file.is_lost:
             return record.model_copy(update={"invalid_etag": file.invalid_etag}), notices
+
         record, changes = self._record_rules(record, _index_rules(file.rules))
         seconds = _get_reminder_seconds(file)
         notices += (*changes, *_iter_reminder_notices(record.reminder_seconds, seconds))
+
         exclusions = record.exclusions
         if self.rate_exclusion:
             exclusions = self._redact_exclusions(file)
@@ -108,18 +107,20 @@ class RuleChangeRecorder:
         now = format_timestamp(self.now)
         if not record.changed_at:
             record = record.model_copy(update={"changed_at": now, "rules": texts, "inherited": [*texts]})
+
         added, removed = record.find_changes(rules, self.history)
-        notices = [
-            *(
-                _build_notice(
-                    f"New rule in line {rules[key].line}", texts[key], rate_rule(rules[key], rules.values())
-                )
-                for key in added
-            ),
-            *(_build_notice("Removed rule", text, rate_removal(text)) for text in removed.values()),
-        ]
+        notices = []
+        for key in added:
+            level = rate_rule(rules[key], rules.values())
+            notices.append(_build_notice(f"New rule in line {rules[key].line}", texts[key], level))
+        for text in removed.values():
+            notices.append(_build_notice("Removed rule", text, rate_removal(text)))
+
+        changed_at = record.changed_at
+        if notices:
+            changed_at = now
         update = {
-            "changed_at": now if notices else record.changed_at,
+            "changed_at": changed_at,
             # Each scan knows other secrets, so a description stays as it was first redacted.
             "rules": {key: record.rules.get(key, text) for key, text in texts.items()},
             "inherited": [key for key in record.inherited if key in rules and key not in added],
@@ -128,8 +129,10 @@ class RuleChangeRecorder:
         return record.model_copy(update=update), notices
 
     def _describe(self, rule: FileRule) -> str:
-        stacks = "" if rule.stack == "*" else f" (only in stacks named {rule.stack})"
-        return self._redact(describe_rule(rule) + stacks)
+        text = describe_rule(rule)
+        if rule.stack != "*":
+            text += f" (only in stacks named {rule.stack})"
+        return self._redact(text)
 
     def _redact(self, text: str) -> str:
         return shorten(self.redactor.sanitize_text(text), _MAX_TEXT_LENGTH)
@@ -143,33 +146,50 @@ class RuleChangeRecorder:
 def _iter_exclusion_notices(
     before: Sequence[Exclusion], after: Sequence[Exclusion], rate: ExclusionRater
 ) -> Iterator[Notice]:
-    old, new = ({item.patterns: item for item in items} for items in (before, after))
-    for added in (item for key, item in new.items() if key not in old or item.last_day > old[key].last_day):
-        level, extent = rate(added)
-        text = f"{added.scope} ({added.reason}). Its scans and alerts stop. {extent}"
-        yield _build_notice("Extended exclusion" if added.patterns in old else "New exclusion", text, level)
-    for removed in (item for key, item in old.items() if key not in new):
-        yield _build_notice("Ended exclusion", removed.scope, SeverityLevel.LOW)
+    old = {item.patterns: item for item in before}
+    new = {item.patterns: item for item in after}
+    for patterns, item in new.items():
+        if patterns not in old:
+            change = "New exclusion"
+        elif item.last_day > old[patterns].last_day:
+            change = "Extended exclusion"
+        else:
+            continue
+        level, extent = rate(item)
+        yield _build_notice(
+            change, f"{item.scope} ({item.reason}). Its scans and alerts stop. {extent}", level
+        )
+
+    for patterns, item in old.items():
+        if patterns not in new:
+            yield _build_notice("Ended exclusion", item.scope, SeverityLevel.LOW)
 
 
 def _get_reminder_seconds(file: RuleFile) -> dict[SeverityLevel, int]:
     return {level: int(interval.total_seconds()) for level, interval in file.reminders.items()}
 
 
-def _iter_reminder_notices(*settings: Mapping[SeverityLevel, int]) -> Iterator[Notice]:
-    """Yield a notice for each interval that is longer in the second of two settings."""
+def _iter_reminder_notices(
+    before: Mapping[SeverityLevel, int], after: Mapping[SeverityLevel, int]
+) -> Iterator[Notice]:
+    """Yield a notice for each interval that became longer. The settings are in seconds."""
     for level, default in REMINDER_INTERVALS.items():
-        old, new = (seconds.get(level, default.total_seconds()) / 3600 for seconds in settings)
-        if new > old:
-            text = f"{level} findings, from {round(old, 2):,g} to {round(new, 2):,g} hours"
-            severity = SeverityLevel.HIGH if level.is_at_least(SeverityLevel.HIGH) else SeverityLevel.LOW
-            yield _build_notice("Longer reminder interval", text, severity)
+        old_hours = before.get(level, default.total_seconds()) / 3600
+        new_hours = after.get(level, default.total_seconds()) / 3600
+        if new_hours <= old_hours:
+            continue
+        severity = SeverityLevel.LOW
+        if level.is_at_least(SeverityLevel.HIGH):
+            severity = SeverityLevel.HIGH
+        text = f"{level} findings, from {round(old_hours, 2):,g} to {round(new_hours, 2):,g} hours"
+        yield _build_notice("Longer reminder interval", text, severity)
 
 
 def _index_rules(rules: Sequence[FileRule]) -> dict[str, FileRule]:
     """Return the rules by id. A repeated rule has its last position, at which an override takes effect."""
     indexed = {identify_rule(rule): rule for rule in rules}
-    return dict(sorted(indexed.items(), key=lambda item: item[1].number))
+    ordered_ids = sorted(indexed, key=lambda rule_id: indexed[rule_id].number)
+    return {rule_id: indexed[rule_id] for rule_id in ordered_ids}
 
 
 def _build_notice(change: str, text: str, level: SeverityLevel) -> Notice:

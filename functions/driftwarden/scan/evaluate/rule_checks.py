@@ -1,11 +1,10 @@
-"""What a rule can match, whatever changes in AWS: nothing at all, or findings up to some severity."""
+"""Checks a rule of the rule file by itself: whether it can match anything, and the worst it can hide."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from functools import cache
 from importlib import import_module
-from operator import attrgetter
 from pkgutil import iter_modules
 
 from driftwarden.compare import severity
@@ -19,7 +18,7 @@ from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.schema import get_schema
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
-_get_rank = attrgetter("rank")
+_SCAN_MODULES_WITH_SEVERITIES = ("driftwarden.scan.evaluate.evaluation", "driftwarden.scan.resource.rotation")
 _ADDED_CHILD_RULE = "ADD-CHILD"
 """Its level depends on the kind of child."""
 
@@ -36,6 +35,7 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
         return f"{rule.resource_type} is not a known resource type"
     if not rule.path:
         return ""
+
     types = {record.resource_type for record in selected}
     names = {name for type_name in types for name in _list_property_names(type_name)}
     names.update(name for record in selected for name in (*record.properties, *record.baseline))
@@ -43,8 +43,10 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
         return min(_find_element_problem(type_name, rule.path) for type_name in types)
     if not (_is_literal(rule.resource_type) or _is_literal(rule.logical_id)):
         return ""  # It may be meant for the resources of another stack.
-    hint = "".join(f"; did you mean {name}?" for name in find_similar(str(rule.path[0]), names)[:1])
-    return f"{min(types)} has no property {rule.path[0]}{hint}"
+    problem = f"{min(types)} has no property {rule.path[0]}"
+    if similar := find_similar(str(rule.path[0]), names):
+        problem += f"; did you mean {similar[0]}?"
+    return problem
 
 
 def rate_rule(rule: FileRule, rules: Iterable[FileRule]) -> SeverityLevel:
@@ -54,19 +56,34 @@ def rate_rule(rule: FileRule, rules: Iterable[FileRule]) -> SeverityLevel:
         rule: An ignore rule, a severity rule or a trusted account.
         rules: All rules of its file, because a severity rule can raise what this one matches.
     """
-    rule_id = rule.rule if isinstance(rule, SeverityRule) else ""
-    ceilings = [SeverityLevel.HIGH] if rule.path and rule.path[0] in LABELS else []
-    if rule_id in list_rule_ids() and rule_id != _ADDED_CHILD_RULE:
-        levels = (item.level for item in _list_severities() if item.rule == rule_id)
-        ceilings.append(min(levels, key=_get_rank))
-    overrides = (other for other in rules if isinstance(other, SeverityRule))
-    raised = (other.level for other in overrides if not (rule_id and other.rule) or other.rule == rule_id)
-    worst = min([max(ceilings, key=_get_rank, default=SeverityLevel.CRITICAL), *raised], key=_get_rank)
+    rule_id = ""  # Empty if the rule applies to the findings of any built-in rule.
+    if isinstance(rule, SeverityRule):
+        rule_id = rule.rule
+
+    levels = [_find_worst_built_in_level(rule.path, rule_id)]
+    for other in rules:
+        if isinstance(other, SeverityRule) and (not rule_id or other.rule in ("", rule_id)):
+            levels.append(other.level)
+    worst = _get_highest(levels)
+
     if isinstance(rule, SeverityRule) and rule.level.is_at_least(worst):
         return SeverityLevel.LOW
-    if not isinstance(rule, IgnoreRule):
-        return worst
-    return max(worst, rule.max_severity, key=_get_rank)
+    if isinstance(rule, IgnoreRule) and worst.is_at_least(rule.max_severity):
+        return rule.max_severity
+    return worst
+
+
+def _find_worst_built_in_level(path: Path, rule_id: str) -> SeverityLevel:
+    worst = SeverityLevel.CRITICAL
+    if rule_id in list_rule_ids() and rule_id != _ADDED_CHILD_RULE:
+        worst = _get_highest(item.level for item in _list_severities() if item.rule == rule_id)
+    if worst is SeverityLevel.CRITICAL and path and path[0] in LABELS:
+        return SeverityLevel.HIGH
+    return worst
+
+
+def _get_highest(levels: Iterable[SeverityLevel]) -> SeverityLevel:
+    return min(levels, key=lambda level: level.rank)
 
 
 @cache
@@ -86,12 +103,11 @@ def _list_severities() -> list[Severity]:
 def list_coded_severities() -> list[Severity]:
     """Return the severities of the rules that are written as code: the constants of their modules."""
     names = [module.name for module in iter_modules(severity.__path__, f"{severity.__name__}.")]
-    names += (
-        f"driftwarden.scan.{name}"
-        for name in ("resource.additions", "evaluate.evaluation", "resource.rotation")
-    )
+    names += _SCAN_MODULES_WITH_SEVERITIES
     values = [value for name in names for value in vars(import_module(name)).values()]
-    values += [item for value in values if isinstance(value, dict) for item in value.values()]
+    tables = [value for value in values if isinstance(value, dict)]
+    for table in tables:
+        values.extend(table.values())
     return list(dict.fromkeys(value for value in values if isinstance(value, Severity)))
 
 
@@ -100,18 +116,18 @@ def _find_element_problem(type_name: str, path: Path) -> str:
     if path[1:] and has_elements(prop) and isinstance(path[1], int):
         return f"the elements of {path[0]} have keys, not positions; copy the path from `driftwarden explain`"
     if path[2:] and has_pairs(prop) and not any(matches_segment(path[2], name) for name in _PAIR_FIELDS):
-        return f"quote a key that contains dots: {format_path((path[0], '.'.join(map(str, path[1:]))))}"
+        key = ".".join(map(str, path[1:]))
+        return f"quote a key that contains dots: {format_path((path[0], key))}"
     return ""
 
 
 def _list_property_names(type_name: str) -> list[str]:
-    spec = get_declaration(type_name)
-    parent = find_parent_type(type_name)
-    return [
-        *get_property(type_name, ()).shape.properties,
-        *((*spec.properties, *spec.non_schema_fields, *spec.defined_children) if spec else ()),
-        *(collection.name for collection in (parent.children if parent else ())),
-    ]
+    names = list(get_property(type_name, ()).shape.properties)
+    if spec := get_declaration(type_name):
+        names += [*spec.properties, *spec.non_schema_fields, *spec.defined_children]
+    if parent := find_parent_type(type_name):
+        names += [collection.name for collection in parent.children]
+    return names
 
 
 def _is_literal(pattern: str) -> bool:

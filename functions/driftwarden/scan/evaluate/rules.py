@@ -61,11 +61,12 @@ class _Candidate:
         return strip_fingerprints(self.finding.live)
 
     def is_addressed(self, rule: FileRule) -> bool:
-        return matches_path(rule.path, self.difference.printed_path) and rule.matches_resource(
-            self.result.record
-        )
+        """Return whether the rule is for this resource and path, whatever the value."""
+        is_same_path = matches_path(rule.path, self.difference.printed_path)
+        return is_same_path and rule.matches_resource(self.result.record)
 
     def is_covered(self, rule: FileRule) -> bool:
+        """Return whether the rule matches the resource, the path and the live value."""
         return self.is_addressed(rule) and (not rule.conditions or rule.matches_live(self.live))
 
     def is_addressed_in_part(self, rule: FileRule) -> bool:
@@ -93,7 +94,9 @@ def _pins_value(rule: FileRule, live: Any, level: SeverityLevel) -> bool:
     wildcards = [text for text in patterns if isinstance(text, Wildcard)]
     if any(MASK in text for text in patterns) or (wildcards and level is SeverityLevel.CRITICAL):
         return False
-    return len(wildcards) < len(patterns) or any(any(text.parts) for text in wildcards)
+    has_literal = len(wildcards) < len(patterns)
+    has_fixed_text = any(any(wildcard.parts) for wildcard in wildcards)
+    return has_literal or has_fixed_text
 
 
 class RuleMatcher:
@@ -119,6 +122,7 @@ class RuleMatcher:
         self._find_author = find_author
         self._usage = usage
         self._tool = find_managing_tool(state.ref)
+
         rules = [rule for rule in rules if fnmatchcase(state.ref.name, rule.stack)]
         self._ignore = [rule for rule in rules if isinstance(rule, IgnoreRule) and not rule.by]
         self._author_rules = [rule for rule in rules if isinstance(rule, IgnoreRule) and rule.by]
@@ -126,7 +130,7 @@ class RuleMatcher:
         for rule in rules:
             if problem := find_rule_problem(rule, state.records.values()):
                 self._problems[rule] = f"{rule} has no effect: {problem}"
-                self.warnings[self._problems[rule]] = None
+                self._warn(self._problems[rule])
             elif isinstance(rule, IgnoreRule):
                 usage.record(rule, matched=False)
 
@@ -148,23 +152,24 @@ class RuleMatcher:
         if ignored and ignored.pins_value and may_have_lost_attachment(candidate.finding):
             # The rule may have been written for the addition, so what it hides now is announced.
             ignored = replace(ignored, pins_value=False)
-        suppression = (
-            difference.suppression
-            or (acceptances and acceptances.suppress(difference, candidate.finding))
-            or self._find_routine(candidate, severity.highest_level)
-            or ignored
-        )
+
+        suppression = difference.suppression
+        if not suppression and acceptances:
+            suppression = acceptances.suppress(difference, candidate.finding)
+        if not suppression:
+            suppression = self._find_routine(candidate, severity.highest_level) or ignored
         trusted: dict[str, Suppression] = {}
         if not suppression:
             trusted = self._find_trusted_roles(candidate, severity.highest_level)
             suppression = self._suppress_by_author(candidate, trusted)
+
         if suppression and built_in.level.is_at_least(severity.level):
             severity = built_in
         return replace(difference, severity=severity, suppression=suppression, trusted_roles=tuple(trusted))
 
     def acknowledge_gaps(self, record: ResourceState, resource: RedactedResource) -> ResourceResult:
         """Mark the fixable gaps at which a rule ignores every value. The path `*` covers a failed read."""
-        gaps = [self._acknowledge(record, gap) if gap.fixable else gap for gap in resource.gaps]
+        gaps = [self._acknowledge(record, gap) for gap in resource.gaps]
         if resource.cause in _READ_CAUSES and not any(gap.fixable for gap in gaps):
             whole = self._acknowledge(record, Gap(path=(), reason=resource.reason, fixable=True))
             if whole.acknowledged_by:
@@ -172,6 +177,8 @@ class RuleMatcher:
         return replace(resource, gaps=tuple(gaps))
 
     def _acknowledge(self, record: ResourceState, gap: Gap) -> Gap:
+        if not gap.fixable:
+            return gap
         for rule in self._ignore:
             # Of all patterns, only `*` matches an empty name.
             is_covered = matches_path(rule.path, gap.path or ("",)) and rule.matches_resource(record)
@@ -211,27 +218,29 @@ class RuleMatcher:
         if author.confirmed_role not in trusted:
             location = f"{finding.logical_id}:{format_path(finding.path)}"
             roles = " or ".join(trusted)
-            self.warnings[
+            self._warn(
                 f"{location} is ignored only if role {roles} wrote it. Its author is {author.description}"
-            ] = None
+            )
         return trusted.get(author.confirmed_role)
 
     def _suppress(
         self, candidate: _Candidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
     ) -> Suppression | None:
+        """Return a suppression if one rule covers the finding, or the rules cover all its changed parts."""
         allowed = [rule for rule in rules if rule.max_severity.is_at_least(level)]
         if covering := [rule for rule in allowed if candidate.is_covered(rule) and self._use(rule)]:
             self._warn_if_overruled(candidate, covering)
             return _choose_suppression(covering, candidate.live, level)
+
         if inside := [rule for rule in allowed if candidate.is_addressed_in_part(rule)]:
             parts = find_changed_parts(candidate.difference, candidate.finding)
             if suppression := self._suppress_parts(parts, inside, len(candidate.difference.path), level):
                 return suppression
         for rule in rules:
             if rule not in allowed and candidate.is_covered(rule) and self._use(rule):
-                self.warnings[
+                self._warn(
                     f"{rule} does not apply to a {level} finding: its max_severity is {rule.max_severity}"
-                ] = None
+                )
         return None
 
     def _suppress_parts(
@@ -257,7 +266,7 @@ class RuleMatcher:
             for rule in (*self._ignore, *self._author_rules):
                 if rule.is_limited and candidate.is_addressed(rule) and matches_path(broad.path, rule.path):
                     location = f"{candidate.result.record.logical_id}:{format_path(rule.path)}"
-                    self.warnings[f"{rule} has no effect on {location}: {broad} ignores every value"] = None
+                    self._warn(f"{rule} has no effect on {location}: {broad} ignores every value")
 
     def _override(self, candidate: _Candidate, built_in: Severity) -> Severity:
         """Apply the last matching severity rule."""
@@ -273,5 +282,8 @@ class RuleMatcher:
         self._usage.record(rule, matched=True)
         if expired := rule.has_expired(self._today):
             advice = rule.format_advice("renew or remove it")
-            self.warnings[f"{rule} expired on {rule.expires} and no longer applies; {advice}"] = None
+            self._warn(f"{rule} expired on {rule.expires} and no longer applies; {advice}")
         return not expired
+
+    def _warn(self, message: str) -> None:
+        self.warnings[message] = None  # The dict is an ordered set.

@@ -21,10 +21,11 @@ def find_unsettled(record: ResourceState, path: Path) -> set[str]:
     """Return the unsettled properties that determine a path, such as `Code` for `CodeSha256`."""
     if not (record.unsettled and path):
         return set()
-    spec = get_declaration(record.resource_type)
     name = str(path[0])
-    sources = spec.derived_from.get(name, ()) if spec else ()
-    return {name, *get_aliases(record.resource_type, name), *sources} & {*record.unsettled}
+    sources = {name, *get_aliases(record.resource_type, name)}
+    if spec := get_declaration(record.resource_type):
+        sources.update(spec.derived_from.get(name, ()))
+    return sources.intersection(record.unsettled)
 
 
 def exclude_unsettled(result: ResourceScanResult) -> ResourceScanResult:
@@ -45,11 +46,12 @@ def find_settled(result: ResourceScanResult, handled: Collection[Path]) -> set[s
     One without a difference stays unsettled, because the update may have changed a value that is not read.
     """
     remaining = {item.printed_path for item in result.differences if not item.is_expected} - {*handled}
-    settled, unsettled = (
-        {name for path in paths for name in find_unsettled(result.record, path)}
-        for paths in (handled, remaining)
-    )
-    return settled - unsettled
+    settled: set[str] = set()
+    for path in handled:
+        settled |= find_unsettled(result.record, path)
+    for path in remaining:
+        settled -= find_unsettled(result.record, path)
+    return settled
 
 
 def clear_unsettled(original: Mapping[str, Any], settled: Mapping[str, Collection[str]]) -> dict[str, Any]:
@@ -61,8 +63,10 @@ def clear_unsettled(original: Mapping[str, Any], settled: Mapping[str, Collectio
         row = document["resources"][logical_id]
         row["unsettledProperties"] = [name for name in row["unsettledProperties"] if str(name) not in names]
         items = row.get("unsettledItems")
+        if not isinstance(items, dict):
+            items = {}
         # A key is a path, such as `Replicas[eu-west-1].GlobalSecondaryIndexes`.
-        row["unsettledItems"] = isinstance(items, dict) and {
+        row["unsettledItems"] = {
             key: value for key, value in items.items() if key.replace("[", ".").split(".")[0] not in names
         }
         for field in ("unsettledProperties", "unsettledItems"):

@@ -1,1 +1,8 @@
-"""Finds in CloudTrail who may have changed a resource, and whether that confirms a role as the author."""
+"""Finds in CloudTrail who may have changed a resource, and whether that confirms a role as the author.
+
+1. `operations.py` keeps the records that may have changed a setting.
+2. `events.py` parses who made the request, and for which resource.
+3. `effects.py` decides what the request did to the finding's property.
+4. `attributor.py` names the likeliest author, for alerts. `confirmation.py` applies the stricter test that is
+   needed before an author can make a finding ignored or routine.
+"""

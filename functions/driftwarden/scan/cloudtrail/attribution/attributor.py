@@ -90,17 +90,24 @@ class Attributor:
         """
         resource = self.state.records[finding.logical_id]
         start = _get_search_start(self.state, since)
-        triggers = (e.to_actor("resource only", redact) for e in self.triggers.get(finding.logical_id, ()))
-        known = [w for w in (*triggers, previous) if w and max(start, self._deployed_at) <= w.time <= until]
+        candidates = [
+            event.to_actor("resource only", redact) for event in self.triggers.get(finding.logical_id, ())
+        ]
+        if previous:
+            candidates.append(previous)
+        known = [writer for writer in candidates if max(start, self._deployed_at) <= writer.time <= until]
+
+        # The pages since the last run are not needed if that run saw the write of the live value.
+        attempts = [True, False]
+        if known:
+            attempts = [False]
         try:
-            # The pages since the last run are not needed if that run saw the write of the live value.
-            for skips_latest in (False,) if known else (True, False):
+            for skips_latest in attempts:
                 records, is_complete = list_resource_writes(
                     self.events, self.state, finding.logical_id, (since, until), skips_latest=skips_latest
                 )
-                # CloudTrail omits a large request, which may have been for this resource.
-                omitted = (r for r in records if get_value(r, ("requestParameters", "omitted")) is True)
-                is_complete &= not any(is_service_write(r, resource.resource_type) for r in omitted)
+                if any(_is_omitted_write(record, resource.resource_type) for record in records):
+                    is_complete = False
                 writers, logged = self._list_writers(records, finding, since, redact)
                 unlogged = [writer for writer in known if (writer.url, writer.time) not in logged]
                 author = _select_author(writers, unlogged, is_complete=is_complete)
@@ -118,7 +125,9 @@ class Attributor:
         is_cdkd = self.state.ref.source is SourceKind.CDKD
         writers = []
         logged = set()
-        for record in (record for record in records if names_resource(record, resource)):
+        for record in records:
+            if not names_resource(record, resource):
+                continue
             writer = parse_write_event(record).to_actor(rate_write(record, finding), redact)
             logged.add((writer.url, writer.time))
             # cdkd deploys with ordinary API calls, so only their time sets them apart.
@@ -173,6 +182,12 @@ def _get_search_start(state: StackState, since: str) -> str:
     return get_deployment_time(state)
 
 
+def _is_omitted_write(record: Record, resource_type: str) -> bool:
+    """Return whether CloudTrail omitted a large request, which may have been for any resource of a type."""
+    is_omitted = get_value(record, ("requestParameters", "omitted")) is True
+    return is_omitted and is_service_write(record, resource_type)
+
+
 def _select_author(
     logged: Sequence[ChangeActor], unlogged: Sequence[ChangeActor], *, is_complete: bool
 ) -> ChangeActor | None:
@@ -181,18 +196,23 @@ def _select_author(
     The requests of the `unlogged` writers are unknown, so none of them is ruled out.
     """
     writers = sorted((*logged, *unlogged), key=lambda writer: writer.time, reverse=True)
-    if not (best := min(writers, key=lambda writer: CERTAINTIES.index(writer.certainty), default=None)):
+    if not writers:
         return None
-    if best.certainty != "resource only":
-        # Another operation can change the property without naming it, as `UntagQueue` changes `Tags`.
-        writers = [
-            writer
-            for writer in writers
-            if writer.certainty != "resource only"
-            or writer in unlogged
-            or (best.certainty != "exact" and writer.event != best.event)
-        ]
-    names = (name for writer in writers for name in (writer.person, *writer.others))
+    best = min(writers, key=lambda writer: CERTAINTIES.index(writer.certainty))
+
+    names = []
+    for writer in writers:
+        if writer in unlogged or not _rules_out(best, writer):
+            names += [writer.person, *writer.others]
     others = tuple(name for name in dict.fromkeys(names) if name != best.person)[:_MAX_OTHERS]
-    is_doubtful = others or not is_complete
-    return replace(best, others=others, certainty="resource only" if is_doubtful else best.certainty)
+    if others or not is_complete:
+        return replace(best, others=others, certainty="resource only")
+    return replace(best, others=())
+
+
+def _rules_out(best: ChangeActor, other: ChangeActor) -> bool:
+    """Return whether the request of `best` shows that another writer did not make the change."""
+    if best.certainty == "resource only" or other.certainty != "resource only":
+        return False
+    # Another operation can change the property without naming it, as `UntagQueue` changes `Tags`.
+    return best.certainty == "exact" or other.event == best.event

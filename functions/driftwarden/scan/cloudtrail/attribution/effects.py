@@ -212,7 +212,8 @@ def _select(value: Any, path: Path) -> Any:
         if not isinstance(value, Mapping):
             return UNKNOWN
         camel_case = step[:1].lower() + step[1:]
-        if value and depth == len(path) and step not in value and camel_case not in value:
+        is_missing = step not in value and camel_case not in value
+        if value and is_missing and depth == len(path):
             return _OTHER_KEYS
         value = value.get(step, value.get(camel_case, UNKNOWN))
     return value
@@ -250,6 +251,7 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
         return Effect.POSSIBLE
     if path[0] not in written:
         return Effect.UNRELATED
+
     is_patch = any(
         isinstance(write, Write) and write.operation == operation and write.style in ("patch", "each")
         for write in declaration.writes

@@ -132,13 +132,11 @@ def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
 
 def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
     """Return the fields of a CloudTrail record that can name resources."""
+    references = [record.get("requestParameters"), record.get("resources")]
     # A request to create a NAT gateway or to accept a peering connection does not name the VPC.
-    adds_to_vpc = record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection")
-    return [
-        record.get("requestParameters"),
-        record.get("resources"),
-        record.get("responseElements") if adds_to_vpc else None,
-    ]
+    if record.get("eventName") in ("CreateNatGateway", "AcceptVpcPeeringConnection"):
+        references.append(record.get("responseElements"))
+    return references
 
 
 def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
@@ -186,6 +184,9 @@ def _detect_tool(record: Mapping[str, Any]) -> str:
     if str(record.get("sessionCredentialFromConsole")).lower() == "true":
         return "console"
     agent = get_field(record, "userAgent")
-    return next(
-        (tool for word, tool in _USER_AGENT_TOOLS if word in agent), "another tool" if agent else "unknown"
-    )
+    if not agent:
+        return "unknown"
+    for word, tool in _USER_AGENT_TOOLS:
+        if word in agent:
+            return tool
+    return "another tool"

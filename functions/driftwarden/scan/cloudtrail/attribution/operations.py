@@ -78,13 +78,13 @@ def is_configuration_change(record: Mapping[str, Any]) -> bool:
         return False
     service = str(record.get("eventSource")).partition(".")[0]
     operation = get_operation_name(record)
-    managers = _MANAGED_OPERATIONS.get(operation)
+    if _RUNTIME_OPERATION.fullmatch(operation):
+        return False
     pattern = _RUNTIME_OPERATIONS_BY_SERVICE.get(service)
-    return not (
-        _RUNTIME_OPERATION.fullmatch(operation)
-        or (pattern and re.fullmatch(pattern, operation))
-        or (managers and is_invoked_by(record, managers))
-    )
+    if pattern and re.fullmatch(pattern, operation):
+        return False
+    managers = _MANAGED_OPERATIONS.get(operation)
+    return managers is None or not is_invoked_by(record, managers)
 
 
 def is_routine_ec2_call(record: Mapping[str, Any]) -> bool:

@@ -9,7 +9,6 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import partial
 from typing import Any
 
 from driftwarden.scan.cloudtrail.attribution.events import (
@@ -47,20 +46,31 @@ def match_writes(
     """
     if not is_configuration_change(record) or _get_issuer_arn(record) in principals.revert_roles:
         return []
+    at = _get_event_time(record)
+    if at is None:
+        return []
+
     names = hash_mentioned_identifiers(get_resource_references(record))
     origin = (record.get("eventSource"), record.get("awsRegion"))
     by_deployer = _matches_principal(record, principals.deployers)
-    at = _get_event_time(record)
     event = parse_write_event(record)
-    # The scanner validates the writes, so that a faulty index fails only its own stack.
-    write = partial(ResourceWrite.model_construct, at=at, deployer=by_deployer)
-    return [
-        (stack, write(logical_id=resource.logical_id, event=event if resource.is_own_name(names) else None))
-        for stack in stacks
-        if at and record.get("recipientAccountId") == stack.account
-        for resource in stack.resources
-        if (resource.source, resource.region) == origin and resource.is_named(names)
-    ]
+
+    matches = []
+    for stack in stacks:
+        if record.get("recipientAccountId") != stack.account:
+            continue
+        for resource in stack.resources:
+            if (resource.source, resource.region) != origin or not resource.is_named(names):
+                continue
+            own_event = None
+            if resource.is_own_name(names):
+                own_event = event
+            # The scanner validates the writes, so that a faulty index fails only its own stack.
+            write = ResourceWrite.model_construct(
+                logical_id=resource.logical_id, at=at, deployer=by_deployer, event=own_event
+            )
+            matches.append((stack, write))
+    return matches
 
 
 def _get_event_time(record: Mapping[str, Any]) -> datetime | None:

@@ -34,6 +34,6 @@ def send_to_queue(clients: Clients, queue: str, body: Mapping[str, Any], delay: 
     except AWS_ERRORS as error:
         raise PublishError(
             f"SendMessage to the queue {queue} failed ({format_aws_error(error)}), "
-            f"so the change waits for the "
-            "next scheduled scan. Check that the queue exists, and that the role may use it and its KMS key."
+            "so the change waits for the next scheduled scan. "
+            "Check that the queue exists, and that the role may use it and its KMS key."
         ) from error

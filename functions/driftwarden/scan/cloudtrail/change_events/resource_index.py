@@ -8,7 +8,6 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
-from itertools import chain
 from typing import Final, Literal
 
 from pydantic import Field
@@ -120,35 +119,39 @@ def build_resource_index(state: StackState, *, account: str, scanner: str) -> Re
     records = [record for record in state.records.values() if _is_scannable(record)]
     own_names = {record.logical_id: frozenset(_hash_own_names(record)) for record in records}
     by_identifier = _index_by_identifier(records)
-    parent_names = {
-        record.logical_id: frozenset(_hash_unique_parts(record))
-        .union(*_iter_parent_names(record, by_identifier, own_names))
-        .difference(own_names[record.logical_id])
-        for record in records
-    }
+
+    resources = []
+    for record in records:
+        own = own_names[record.logical_id]
+        shared = set(_hash_unique_parts(record))
+        for parent_id in _iter_parent_ids(record, by_identifier):
+            shared |= own_names[parent_id]
+        resources.append(
+            IndexedResource(
+                logical_id=record.logical_id,
+                source=get_event_source(record.resource_type),
+                region=get_event_region(record.resource_type, state.ref.region),
+                names=sorted(map(sorted, own | shared)),
+                parent_names=sorted(map(sorted, shared - own)),
+            )
+        )
     return ResourceIndex(
         stack=state.ref.name,
         region=state.ref.region,
         account=account,
         source=state.ref.source,
         scanner=scanner,
-        resources=[
-            IndexedResource(
-                logical_id=record.logical_id,
-                source=get_event_source(record.resource_type),
-                region=get_event_region(record.resource_type, state.ref.region),
-                names=sorted(map(sorted, own_names[record.logical_id] | parent_names[record.logical_id])),
-                parent_names=sorted(map(sorted, parent_names[record.logical_id])),
-            )
-            for record in records
-        ],
+        resources=resources,
     )
 
 
 def hash_mentioned_identifiers(value: object) -> frozenset[str]:
     """Hash every possible identifier in a JSON value: its strings and their ARN or URL segments."""
-    short = [text for text in iter_strings(value) if len(text) <= _MAX_NAME_LENGTH]
-    parts = {part for text in short for part in (text, *text.split(":"), *_SEPARATORS.split(text)) if part}
+    parts: set[str] = set()
+    for text in iter_strings(value):
+        if len(text) <= _MAX_NAME_LENGTH:
+            parts.update([text, *text.split(":"), *_SEPARATORS.split(text)])
+    parts.discard("")
     return _hash_name(*parts)
 
 
@@ -173,8 +176,9 @@ def _hash_own_names(record: ResourceState) -> Iterator[HashedName]:
 
 def _hash_unique_parts(record: ResourceState) -> Iterator[HashedName]:
     """A request can omit the other parts of an id, or have them as numbers, as with a rule's ports."""
-    unique = (part for part in re.split(r"[|,]", record.physical_id) if classify_id(part) in _UNIQUE_ID_FORMS)
-    return map(_hash_name, chain(*map(get_resource_names, unique)))
+    for part in re.split(r"[|,]", record.physical_id):
+        if classify_id(part) in _UNIQUE_ID_FORMS:
+            yield from map(_hash_name, get_resource_names(part))
 
 
 def _iter_identifiers(record: ResourceState) -> Iterator[str]:
@@ -193,12 +197,8 @@ def _index_by_identifier(records: list[ResourceState]) -> Mapping[tuple[str, str
     }
 
 
-def _iter_parent_names(
-    record: ResourceState,
-    by_identifier: Mapping[tuple[str, str], str],
-    own_names: Mapping[str, frozenset[HashedName]],
-) -> Iterator[frozenset[HashedName]]:
-    """Yield the names of parent resources; for example, a write to a queue can change its policy.
+def _iter_parent_ids(record: ResourceState, by_identifier: Mapping[tuple[str, str], str]) -> Iterator[str]:
+    """Yield the logical ids of parent resources. For example, a write to a queue can change its policy.
 
     A parent is a resource of the same service that the properties refer to. A composite id already includes
     its parent.
@@ -206,5 +206,6 @@ def _iter_parent_names(
     if "|" in record.physical_id:
         return
     source = get_event_source(record.resource_type)
-    parent_ids = filter(None, (by_identifier.get((source, text)) for text in iter_strings(record.properties)))
-    yield from (own_names[name] for name in parent_ids)
+    for text in iter_strings(record.properties):
+        if parent_id := by_identifier.get((source, text)):
+            yield parent_id
