@@ -314,7 +314,11 @@ class TestLookup:
 
 class TestAttributor:
     def attribute(self, trail: FakeCloudTrail, *names: str, who: Any = None) -> dict[str, Any]:
-        fields = {"path": "VisibilityTimeout", "edited_after": "", "since": NOW, "who": who}
+        fields = {
+            "path": "VisibilityTimeout",
+            "attribution": SimpleNamespace(edited_after="", who=who),
+            "timeline": SimpleNamespace(since=NOW),
+        }
         tracked: Any = [SimpleNamespace(key=name, logical_id=name, **fields) for name in names]
         return trail.create_attributor(names).attribute(tracked, str)
 
