@@ -22,7 +22,7 @@ import pytest
 
 import driftwarden
 from driftwarden import read_back
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from tests.support.cli.runner import invoke_cli, use_fake_credentials

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 from tests.support.cli.runner import invoke_cli
 
 

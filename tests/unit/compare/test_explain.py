@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 from driftwarden.cli.program import program
 
 SECRET = "tr0ub4dor-and-3"

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 from driftwarden.core.model import ResourceState
 from tests.support.scan.captures import SOURCES, WatchedResource
 

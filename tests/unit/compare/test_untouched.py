@@ -12,7 +12,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 
 STACK_FIELDS = {"region": "eu-west-1", "accountId": "111122223333", "stack": "Shop"}
 

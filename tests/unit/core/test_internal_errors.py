@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.cli import offline_compare
+from driftwarden.cli.commands.compare import run
 from driftwarden.core.errors import log_internal_error, summarize_error
 from driftwarden.core.model import ReadFailure, ResourceState
 from driftwarden.scan.read import api
@@ -44,19 +44,19 @@ def test_log_includes_locations_of_error_and_cause(caplog: pytest.LogCaptureFixt
 
 def test_summary_prefers_location_in_this_package() -> None:
     with pytest.raises(AttributeError) as caught:
-        offline_compare._build_state({"siblings": {"Other": {"resourceType": "A"}}}, None)  # type: ignore[arg-type]
-    assert summarize_error(caught.value).startswith("AttributeError at driftwarden.cli.offline_compare:")
+        run._build_state({"siblings": {"Other": {"resourceType": "A"}}}, None)  # type: ignore[arg-type]
+    assert summarize_error(caught.value).startswith("AttributeError at driftwarden.cli.commands.compare.run:")
 
 
 def test_offline_comparison_error_reports_location(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO)
-    monkeypatch.setattr(offline_compare, "resolve_baseline", raise_with_secret)
+    monkeypatch.setattr(run, "resolve_baseline", raise_with_secret)
     line = json.dumps({"id": 1, "resourceType": "AWS::SQS::Queue", "aws": {}})
-    (response,) = offline_compare.compare_lines([line])
+    (response,) = run.compare_lines([line])
     assert response["outcome"] == "error"
-    assert "ValueError at driftwarden.cli.offline_compare:" in response["error"]
+    assert "ValueError at driftwarden.cli.commands.compare.run:" in response["error"]
     assert "call stack:" in caplog.text
     assert SECRET not in caplog.text + json.dumps(response)
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.offline_compare import compare_lines
+from driftwarden.cli.commands.compare.run import compare_lines
 
 SECRET = "correct-horse/battery+staple"
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"

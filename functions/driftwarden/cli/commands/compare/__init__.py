@@ -1,4 +1,4 @@
-"""The hidden `compare` command, which runs the comparison on recorded cases."""
+"""The hidden `compare` command: its options and help. `run.py` compares the recorded cases."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from driftwarden.cli.help import DocumentedCommand
 @click.option("--why", is_flag=True, help="Include the decision about each path, and its rule.")
 def compare(*, why: bool) -> int:
     """Compare expected and live values offline."""
-    from driftwarden.cli.offline_compare import compare_lines
+    from driftwarden.cli.commands.compare.run import compare_lines
     from driftwarden.core.formatting.safe_json import dumps
     from driftwarden.core.text_files import convert_to_utf8
 
