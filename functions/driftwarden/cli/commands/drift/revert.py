@@ -1,0 +1,211 @@
+"""`drift --revert` for one scanned stack: prints the plan, applies it, and reports the drift that remains.
+
+A selected path is one that `--only` names, such as `Tags` in `--only Orders:Tags`.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import count
+from typing import Final
+
+from driftwarden.cli.commands.drift import DriftOptions
+from driftwarden.cli.commands.drift.confirm import confirm_changes
+from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.exit_codes import is_incomplete
+from driftwarden.core.findings import ResourceResult, StackReport
+from driftwarden.core.formatting.paths import format_path, matches_path
+from driftwarden.core.model import Outcome, Path, StackRef
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation import text
+from driftwarden.remediation.apply.revert import Reverter
+from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
+from driftwarden.remediation.model.plan import PlanContent, RefusalKind, RevertStatus
+from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.scan.stack import StackScanDetails, scan_stacks
+
+PARTIAL: Final = 2
+"""Exit code of a revert that failed for, or refused, some resources."""
+
+_NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.LEFT_ALONE})
+
+
+def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackScanDetails) -> int:
+    """Print the plan of one stack, apply it if the user agrees, and return the exit code."""
+    plan = plan_stack(scanned)
+    settings = scanned.settings
+    selected_paths = ResourceSelector(
+        paths={name: paths for name, paths in settings.only.paths.items() if paths}
+    )
+    # An undeclared value is removed only with --remove-undeclared, or if --only names its path.
+    removals = selected_paths or None
+    if options.remove_undeclared:
+        removals = SELECT_ALL
+    session.out.print_lines(
+        text.render_revert_plan(plan, partial(_format_revert_command, plan.ref), removals)
+    )
+    session.out.print_lines(text.render_not_compared(scanned.report))
+
+    jobs = build_jobs(plan, SELECT_ALL, removals)
+    results: list[RevertResult] = []
+    if confirm_changes(session, options, len(jobs), _format_revert_prompt(plan, jobs, removals)):
+        reverter = Reverter(
+            store=session.store,
+            clients=session.clients,
+            redactor=session.redactor,
+            settings=settings,
+            concurrency=options.concurrency,
+        )
+        results = _execute_revert(session, reverter, plan, removals, len(jobs))
+    elif options.dry_run:
+        return SUCCESS
+    elif jobs:  # The user declined.
+        if selected_paths:
+            return PARTIAL
+        return SUCCESS
+
+    _print_remaining_drift(session, scanned, results)
+    kept_count = _count_kept_values(plan, with_removals=options.remove_undeclared)
+    summary = text.render_summary(results, plan.refused, kept_count)
+    session.out.print_lines([*text.render_follow_ups(results), summary])
+
+    selection_status = _check_selected_paths(session, scanned.report, settings.only, jobs)
+    if kept_count or _has_failures(plan, results):
+        return PARTIAL
+    return selection_status
+
+
+def report_nothing_to_revert(session: CommandSession, scanned: StackScanDetails) -> int:
+    """Print the open findings of a stack that needs no revert, and return the exit code."""
+    _print_remaining_drift(session, scanned, results=[])
+    return _check_selected_paths(session, scanned.report, scanned.settings.only, jobs=[])
+
+
+def _count_kept_values(plan: PlanContent, *, with_removals: bool) -> int:
+    """Count the values that stay, because a safeguard protects them or they cannot be removed."""
+    kept = 0
+    for step in plan.resources:
+        kept += sum(1 for change in step.changes if change.safeguard)
+    if with_removals:
+        for removal in plan.removals:
+            kept += sum(1 for item in removal.items if item.cannot or item.safeguard)
+    return kept
+
+
+def _has_failures(plan: PlanContent, results: Iterable[RevertResult]) -> bool:
+    if any(not result.status.is_applied for result in results):
+        return True
+    return any(refusal.kind not in _NON_FAILING_REFUSALS for refusal in plan.refused)
+
+
+def _format_revert_command(ref: StackRef, logical_id: str, path: str) -> str:
+    """Return the shell command that reverts one finding."""
+    stack = (ref.name, "--stack-region", ref.region, *list_scan_arguments())
+    if path:
+        only = f"{logical_id}:{path}"
+    else:
+        only = logical_id
+    return shlex.join(("driftwarden", "drift", *stack, "--revert", "--only", only))
+
+
+def _check_selected_paths(
+    session: CommandSession, report: StackReport, only: ResourceSelector, jobs: Sequence[RevertJob]
+) -> int:
+    """Return PARTIAL, with a warning, if a selected path may have a finding that no job reverts."""
+    missed = []
+    for resource in report.resources:
+        for path in only.paths.get(resource.logical_id, ()):
+            if _may_still_differ(report, resource, path, jobs):
+                missed.append(f"{resource.logical_id}:{format_path(path)}")
+
+    if missed:
+        session.out.warn(f"selected but not reverted: {', '.join(missed)}")
+        return PARTIAL
+    return SUCCESS
+
+
+def _may_still_differ(
+    report: StackReport, resource: ResourceResult, path: Path, jobs: Sequence[RevertJob]
+) -> bool:
+    """Return whether a selected path may have a finding that no job reverts."""
+    drifted = [finding.path for finding in report.findings if finding.logical_id == resource.logical_id]
+    in_same_property = [found for found in drifted if matches_path(path[:1], found)]
+    selected = {found for found in in_same_property if matches_path(path, found)}
+    if selected:
+        reverted: set[Path] = set()
+        for job in jobs:
+            if job.logical_id == resource.logical_id:
+                reverted.update(job.paths)
+        return not selected.issubset(reverted)
+
+    if in_same_property:
+        return True  # The rest of the path may be mistyped.
+    was_compared = not resource.cause and resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED)
+    return not was_compared
+
+
+def _print_remaining_drift(
+    session: CommandSession, scanned: StackScanDetails, results: Sequence[RevertResult]
+) -> None:
+    """Rescan the resources that were updated or only partly selected, and print all open findings."""
+    findings = scanned.report.findings
+    settings = scanned.settings
+    updated = {result.logical_id for result in results}
+    partly_selected = {name for name, paths in settings.only.paths.items() if paths}
+    stale = updated | partly_selected
+    if stale:
+        settings = replace(settings, only=ResourceSelector(paths=dict.fromkeys(stale, ())))
+        (report,) = scan_stacks(
+            [scanned.scanner.state], session.clients, settings=settings, redactor=session.redactor
+        )
+        findings = (*(finding for finding in findings if finding.logical_id not in stale), *report.findings)
+        if any(map(is_incomplete, report.resources)):
+            session.out.print_lines(text.render_not_compared(report))
+
+    # AWS accepted these reverts, and may still apply them.
+    pending = set()
+    for result in results:
+        if result.status is RevertStatus.UNCONFIRMED:
+            pending |= {(result.logical_id, finding.path) for finding in result.remaining}
+    remaining = [finding for finding in findings if (finding.logical_id, finding.path) not in pending]
+    session.out.print_lines(text.render_remaining_drift(remaining))
+
+
+def _execute_revert(
+    session: CommandSession,
+    reverter: Reverter,
+    plan: PlanContent,
+    removals: ResourceSelector | None,
+    total: int,
+) -> list[RevertResult]:
+    done = count(1)
+    with session.out.show_progress(f"reverting {plan.ref.name}") as progress:
+
+        def print_result(result: RevertResult) -> None:
+            session.out.print_lines(text.render_result(plan.ref, result))
+            if progress:
+                progress(next(done), total)
+
+        if progress:
+            progress(0, total)
+        return reverter.revert(plan, removals=removals, on_result=print_result)
+
+
+def _format_revert_prompt(
+    plan: PlanContent, jobs: Sequence[RevertJob], removals: ResourceSelector | None
+) -> str:
+    stack_label = text.format_stack(plan.ref)
+    step_count = sum(job.step is not None for job in jobs)
+    revert_text = f"Revert {step_count} resource(s) of {stack_label}"
+    removed = text.list_removed(plan, removals)
+    if not removed:
+        return f"{revert_text}?"
+    removal_text = f"REMOVE {len(removed)} undeclared value(s) ({text.summarize_names(removed)})"
+    if step_count:
+        return f"{revert_text}, and {removal_text}?"
+    return f"{removal_text} from {stack_label}?"
