@@ -80,7 +80,6 @@ class DriftScanner(Construct):
             group = ScannerGroup(self, self.shared, self.stacks)
             scanners = [group.add(watched, self.stacks) for watched in self.stacks]
 
-        self._revert_role_arns: Sequence[str] = ()
         self.changes: ChangeEventPipeline | None = None
         event_scanners = [scanner for scanner in scanners if scanner.watched.watch_events]
         if event_scanners:
@@ -90,15 +89,7 @@ class DriftScanner(Construct):
         """Route change events to these fleets. `FleetScanner` calls this."""
         if self.changes is None:
             self.changes = self._create_change_pipeline([])
-            self.changes.ignore_revert_roles(self._revert_role_arns)
         self.changes.add_fleets(fleets)
-
-    def ignore_revert_roles(self, role_arns: Sequence[str]) -> None:
-        """Start no event scans for the writes of these roles. `ApprovalGate` calls this."""
-        # A `FleetScanner` can create the pipeline later.
-        self._revert_role_arns = role_arns
-        if self.changes:
-            self.changes.ignore_revert_roles(role_arns)
 
     def _create_change_pipeline(self, scanners: Sequence[ScannerFunction]) -> ChangeEventPipeline:
         return ChangeEventPipeline(
@@ -144,7 +135,8 @@ class ApprovalGate(Construct):
         self.requesters = gate.requesters
         self.approvers = gate.approvers
         """Managed policies to attach to requesters and approvers."""
-        scanner.ignore_revert_roles(gate.revert_role_arns)
+        if scanner.changes and gate.revert_role_arn:
+            scanner.changes.ignore_revert_roles([gate.revert_role_arn])
 
 
 class FleetScanner(Construct):

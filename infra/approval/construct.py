@@ -85,8 +85,8 @@ class ApprovalWorkflow(Construct):
             self._build_approver_environment(),
         )
 
-        self.revert_role_arns = grant_stack_access(self, self.planner, self.executor, config, shared)
-        """The revert roles in this account that only the executor can assume."""
+        self.revert_role_arn = grant_stack_access(self, self.planner, self.executor, config, shared)
+        """ARN of the revert role of the listed stacks in this account, if there are any."""
         configure_chat(self.requester, config)
         # The approvals topic also gets the outcomes.
         other_subscribers = [item for item in defaults.outcome_subscriptions if item not in subscribers]

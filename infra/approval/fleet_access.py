@@ -39,8 +39,6 @@ class FleetAccess(Construct):
         denied: Iterable[iam.PolicyStatement],
     ) -> None:
         super().__init__(scope, construct_id)
-        self.revert_role_arn: str | None = None
-        """The revert role in the deployment's own account, if a fleet needs one."""
         readers = [arn for fleet in fleets for arn in fleet.role_arns]
         writers = [f"{arn.partition(':role/')[0]}:role/{REVERT_ROLE_NAME}" for arn in readers]
 
@@ -55,7 +53,6 @@ class FleetAccess(Construct):
                 handler.function.add_environment("FLEET_WRITER_ARN", writer.role_arn)
             readers.append(reader.role_arn)
             writers.append(writer.role_arn)
-            self.revert_role_arn = writer.role_arn
 
         _allow_roles(planner.role, readers, [READER_ROLE_NAME], fleets)
         _allow_roles(executor.role, [*readers, *writers], [READER_ROLE_NAME, REVERT_ROLE_NAME], fleets)

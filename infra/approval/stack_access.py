@@ -34,12 +34,11 @@ def grant_stack_access(
     executor: HandlerFunction,
     config: DeploymentConfig,
     shared: FunctionResources,
-) -> list[str]:
+) -> str | None:
     """Let both functions read the stacks, and the executor lock them and assume their revert roles.
 
     Returns:
-        The ARNs of the revert roles that were created, for the fleets and the listed stacks in this account.
-        Only the executor can assume them.
+        The ARN of the revert role of the listed stacks in this account, or None if there are none.
     """
     stacks = [watched for watched in config.stacks if watched.revert]
     reads = create_shared_read_policies(scope, stacks)
@@ -56,23 +55,18 @@ def grant_stack_access(
         executor.role.add_to_policy(statement)
 
     denied = build_revert_denies(name, shared, config)
-    role_arns = []
     if fleets := [fleet for fleet in config.fleets if fleet.revert]:
         planner.role.add_to_policy(approval_iam.allow_report_listing(shared.reports.bucket_arn))
-        access = FleetAccess(
-            scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied
-        )
-        if access.revert_role_arn:
-            role_arns.append(access.revert_role_arn)
+        FleetAccess(scope, "Fleets", fleets=fleets, planner=planner, executor=executor, denied=denied)
 
     local_stacks = [watched for watched in stacks if not watched.role_arn]
     if not local_stacks:
-        return role_arns
+        return None
     _suppress_nag_findings(planner.role, executor.role, local_stacks)
     writer = RevertRole(scope, "Writer", executor=executor, stacks=local_stacks, denied=denied)
     # The planner cannot assume the role. It only checks plans against the role's grants.
     planner.function.add_environment("WRITER_ROLE_ARN", writer.role.role_arn)
-    return [*role_arns, writer.role.role_arn]
+    return writer.role.role_arn
 
 
 def build_revert_denies(

@@ -158,8 +158,8 @@ class DriftwardenStack(DeploymentStack):
             )
             if config.event_watched_fleets:
                 changes.add_fleets(config.event_watched_fleets)
-            if gate:
-                changes.ignore_revert_roles(gate.revert_role_arns)
+            if gate and gate.revert_role_arn:
+                changes.ignore_revert_roles([gate.revert_role_arn])
 
     def import_resources_into(self, stack: cdk.Stack) -> DeploymentResources:
         """Import the shared resources by ARN, so that grants in `stack` cannot modify their policies."""

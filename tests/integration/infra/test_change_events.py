@@ -149,19 +149,6 @@ def test_large_settings_use_layer(large_deployment: SynthesizedApp) -> None:
     assert len(watcher["Layers"]) == 2
 
 
-def test_fleet_revert_role_is_ignored_and_trusts_only_the_executor(
-    write_config: ConfigWriter, tmp_path: Path
-) -> None:
-    actual = synthesize(write_config('[[fleets]]\nname = "all"\nrevert = true\n'), tmp_path / "out")
-    watcher = find_by_prefix(actual.find_resources("AWS::Lambda::Function"), "ChangesWatcher")
-
-    _, parts = watcher["Environment"]["Variables"]["OWN_ROLES"]["Fn::Join"]
-    (role,) = [part["Fn::GetAtt"][0] for part in parts if isinstance(part, dict)]
-    assert role.startswith("GateFleetsWriter")
-    (trust,) = actual.resources[role]["Properties"]["AssumeRolePolicyDocument"]["Statement"]
-    assert trust["Principal"]["AWS"]["Fn::GetAtt"][0].startswith("GateExecutorRole")
-
-
 def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_path: Path) -> None:
     account = "arn:aws:iam::444455556666:role"
     config = write_config(

@@ -50,15 +50,6 @@ class TestTemplate:
         # Some new accounts refuse more.
         assert template["Parameters"]["MemorySize"]["Default"] == 512
 
-    def test_own_reverts_start_no_event_scan(self, template: dict[str, Any]) -> None:
-        functions = find_resources(template, "AWS::Lambda::Function")
-        variables = [function["Properties"]["Environment"]["Variables"] for function in functions]
-        (roles,) = [item["OWN_ROLES"] for item in variables if "OWN_ROLES" in item]
-        condition, with_reverts, without_reverts = roles["Fn::If"]
-        assert condition == REVERTS_CONDITION
-        assert "GateFleetsWriter" in json.dumps(with_reverts)
-        assert without_reverts == "[]"
-
     def test_cfn_lint_finds_nothing(self, template: dict[str, Any]) -> None:
         from cfnlint.api import ManualArgs, lint  # Slow to import.
 
