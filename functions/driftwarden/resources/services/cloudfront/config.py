@@ -41,16 +41,16 @@ def _unwrap_items(item: ConvertFunction = as_is, *, enabled: bool = False) -> Co
     return Converter(read=read, write=write)
 
 
+def _drop_field(fields: Mapping[str, Any], dropped: str) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if name != dropped}
+
+
 def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    result: dict[str, Any] = _BEHAVIOR(
-        {name: value for name, value in behavior.items() if name != "CachedMethods"}
-    )
+    result: dict[str, Any] = _BEHAVIOR(_drop_field(behavior, "CachedMethods"))
     methods = behavior.get("AllowedMethods")
     if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
         # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
-        result["AllowedMethods"] = _unwrap_items()(
-            {name: value for name, value in methods.items() if name != "CachedMethods"}
-        )
+        result["AllowedMethods"] = _unwrap_items()(_drop_field(methods, "CachedMethods"))
         result["CachedMethods"] = _unwrap_items()(methods["CachedMethods"])
     return result
 
@@ -92,11 +92,8 @@ _ORIGIN: Final = chain(
 
 
 def _read_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
-    return {
-        name: value
-        for name, value in rename_fields({"Items": "Locations"})(restriction).items()
-        if name != "Quantity"
-    }
+    renamed = rename_fields({"Items": "Locations"})(restriction)
+    return _drop_field(renamed, "Quantity")
 
 
 def _write_restriction(restriction: Mapping[str, Any]) -> dict[str, Any]:
@@ -132,7 +129,7 @@ CONFIG: Final = chain(
 
 def convert_config(config: Mapping[str, Any]) -> Any:
     """Convert the API's configuration to the `DistributionConfig` property, as cdkd captures it."""
-    return CONFIG({name: value for name, value in config.items() if name != "CallerReference"})
+    return CONFIG(_drop_field(config, "CallerReference"))
 
 
 def unwrap_empty_lists(value: Any) -> Any:
