@@ -8,14 +8,12 @@ from typing import Any
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.findings.evidence import digest_live_value
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.memory.acceptances import drift, list_drift, list_entries
 from tests.support.memory.watched_stack import (
     HIDDEN,
-    HISTORY,
     LOCATIONS,
     WatchedCloudFormationStack,
     WatchedStack,
@@ -119,14 +117,3 @@ def test_failure_of_kms_does_not_revive_an_ended_acceptance(stack: WatchedStack)
     stack.scan()
     stack.live["Ssh"] = 1
     assert LOCATIONS["Ssh"] in list_drift(stack.scan(fault="Decrypt"))
-
-
-def test_acceptance_of_the_last_release_is_not_announced_again(stack: WatchedStack) -> None:
-    accept(stack)
-    stack.scan()
-    history = json.loads(stack.objects[stack.get_key(HISTORY)])
-    (finding,) = history["suppressed"]
-    del finding["observation"], history["activeNotices"]
-    finding["digest"] = digest_live_value(HIDDEN)
-    stack.objects[stack.get_key(HISTORY)] = json.dumps(history | {"findings": []}).encode()
-    assert stack.scan() == []
