@@ -32,14 +32,6 @@ _PARTS: Final[dict[str, Any]] = {
     "evidence": TrackedEvidence,
     "closure": Closure,
 }
-_STORED_ORDER: Final = """
-    key logical_id type construct_path physical_id path masked_id kind level rule reason summary excerpts
-    digest variant other_accounts gaps scan_id is_initial state first_seen last_seen since ended_before count
-    author who edited_after is_author_final author_corrections from_snapshot is_drift revertible
-    awaits_deployment expectation observation end_note remains_live suppression was_suppressed release
-    revisions unknown_fields
-"""
-"""Every field of a finding and its parts. Add a new one here too."""
 
 
 def _define_flat_finding() -> type:
@@ -47,8 +39,6 @@ def _define_flat_finding() -> type:
     flat = [field for field in fields(TrackedFinding) if field.name not in _PARTS]
     for part in _PARTS.values():
         flat.extend(fields(part))
-    order = _STORED_ORDER.split()
-    flat.sort(key=lambda field: order.index(field.name))
     return make_dataclass("FlatFinding", [(field.name, field.type, copy(field)) for field in flat])
 
 
