@@ -1,1 +1,8 @@
-"""Write manual edits into a template. Start at `patch.py`. Nothing here writes to AWS."""
+"""Write manual edits into a template, so that the next deploy keeps them. Nothing here writes to AWS.
+
+"The file" is the user's template, which can differ from the deployed one. Several stacks can be deployed from
+one file, so a patch must be correct for all of them. An edit that cannot be written safely gets a `Refusal`.
+
+Start at `report.py`, which has the entry points, and then read `patch.py`. The `predeploy` package also uses
+`adoption.py`, `advice.py`, `changes.py` and `declarations.py`.
+"""

@@ -1,4 +1,8 @@
-"""Check whether a new template declares the live value of a finding."""
+"""Check whether a new template adopts a manual edit, that is, declares its live value.
+
+Suppose that someone changed a queue's `DelaySeconds` from 1 to 9. The new template adopts the edit if a scan
+against it would accept 9 and report 1. The check uses the scanner's comparison, so `"9"` counts as 9.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +47,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, resolve_baseline
 
+_DESCRIPTION: Final = ("Description",)
 _CDK_DESCRIPTION: Final = re.compile(r"(from|to) \S+:.+")
 """What the CDK gives a security group rule without a description, such as `from 10.0.0.0/16:443`."""
 
@@ -51,17 +56,18 @@ class _WrittenResources(OtherStacks):
     """Presents what a deployment writes as another stack's resources, whose values a comparison verifies."""
 
     def __init__(self, changes: Mapping[str, ResourceChange], ref: StackRef) -> None:
-        self._resources = [
-            ForeignResource(
+        self._resources: list[ForeignResource] = []
+        for logical_id, change in changes.items():
+            if change.record is None or change.is_untouched:
+                continue
+            resource = ForeignResource(
                 stack=ref,
-                logical_id=name,
-                resource_type=record.resource_type,
-                physical_id=record.physical_id,
-                properties=record.properties,
+                logical_id=logical_id,
+                resource_type=change.record.resource_type,
+                physical_id=change.record.physical_id,
+                properties=change.record.properties,
             )
-            for name, change in changes.items()
-            if (record := change.record) and not change.is_untouched
-        ]
+            self._resources.append(resource)
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         return (record for record in self._resources if get_lookup_type(record) in type_names)
@@ -90,18 +96,25 @@ class AdoptionChecker:
 
     def is_declared(self, result: ResourceScanResult, difference: Difference, new: ResourceState) -> bool:
         """Return whether `new`, the resource's new declaration, has the live value."""
-        path, live = difference.path, result.live
+        path = difference.path
+        live = result.live
         if path == (CODE_HASH,):
             return self._has_live_code(result, new)
         if live is None or difference.kind is Kind.ADDITION:
             return False
+
         new, _ = self._scanner.expand(replace(new, deployed_at=datetime.now(UTC)))
         value = get_element(new.resource_type, new.properties, path)
-        if (rule := _use_live_description(value, difference)) is not value:
+        if _can_ignore_description(value, difference):
+            rule = replace_value(value, _DESCRIPTION, get_value(difference.live, _DESCRIPTION))
             new = replace(new, properties=replace_element(new.resource_type, new.properties, path, rule))
+
         is_unresolved = resolve_baseline(new, self._scanner.state, self._scanner.resolver).cause
-        if has_unknown(value) or MASK in iter_strings(value) or (is_unresolved and has_masked(value)):
+        if has_unknown(value) or MASK in iter_strings(value):
             return False
+        if is_unresolved and has_masked(value):
+            return False
+
         # A template that matches both values, because it says nothing about the edit, does not keep it.
         before = replace_element(new.resource_type, live, path, difference.expected)
         return not self.differs(new, live, difference) and self.differs(new, before, difference)
@@ -115,14 +128,19 @@ class AdoptionChecker:
         if result.live is None or result.resolved_baseline is None:
             return None
         context = replace(self._scanner.context, other_stacks=self._written)
-        addition = result.children.additions.get(difference.path) if result.children else None
+
+        addition = None
+        if result.children:
+            addition = result.children.additions.get(difference.path)
         if addition and addition.child:
-            collection, child = addition.collection, addition.child
+            collection = addition.collection
+            child = addition.child
             matcher = ChildMatcher(collection, result.record, self._written, context.region)
             (owner,) = matcher.find_declarations([child])
             if owner is None:
                 return None
             return not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes
+
         values = result.resolved_baseline.values
         for item in find_differences(result.record, values, result.live, context, include_foreign=True):
             is_declared = item.suppression and item.suppression.kind is SuppressionKind.OTHER_STACK
@@ -154,6 +172,7 @@ class AdoptionChecker:
                 return _has_same_files(self._download_code(result.record), source)
         except (BadZipFile, BotoCoreError, ClientError, DriftwardenError, HTTPError, LookupError, OSError):
             return False  # The edit is then reported as overwritten, which is the safe verdict.
+
         (checked,) = verify_code(self._scanner, [replace(result, record=new, code_check=None)], {})
         check = checked.code_check
         return bool(check and check.live_hash and check.live_hash == check.expected_hash)
@@ -166,13 +185,15 @@ class AdoptionChecker:
         return download_package(access, function["Code"]["Location"], function["Configuration"][CODE_HASH])
 
 
-def _use_live_description(rule: Any, edit: Difference) -> Any:
-    """Return a declared rule with the description of one that was added by hand, if nothing is lost by it."""
-    live, declared = (get_value(side, ("Description",)) for side in (edit.live, rule))
-    is_rule = edit.expected is ABSENT and get_value(rule, ("IpProtocol",)) is not ABSENT
-    if is_rule and (live in (ABSENT, "") or _CDK_DESCRIPTION.fullmatch(str(declared))):
-        return replace_value(rule, ("Description",), live)
-    return rule
+def _can_ignore_description(declared: Any, edit: Difference) -> bool:
+    """Return whether a declared security group rule can match an added one that has another description."""
+    is_added_rule = edit.expected is ABSENT and get_value(declared, ("IpProtocol",)) is not ABSENT
+    if not is_added_rule:
+        return False
+    if get_value(edit.live, _DESCRIPTION) in (ABSENT, ""):
+        return True
+    description = str(get_value(declared, _DESCRIPTION))
+    return bool(_CDK_DESCRIPTION.fullmatch(description))
 
 
 def _has_same_files(package: bytes, directory: FilePath) -> bool:

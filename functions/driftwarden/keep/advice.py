@@ -1,10 +1,13 @@
-"""Say in words how to keep an edit, where no file is patched: in `predeploy`, and for CDK apps."""
+"""Say in words how to keep an edit, where no file is patched: in `predeploy`, and for CDK apps.
+
+Advice is a phrase and the value that is shown after it, such as `set DelaySeconds to` and `9`.
+"""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -19,7 +22,7 @@ from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
 from driftwarden.keep.identifiers import DISTINCTIVE
-from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value
+from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value, wrap_in_list
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH
@@ -28,6 +31,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, Redactor
 
 _FRAME: Final = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")
+"""Matches the `file:line` of a stack trace's frame."""
 _LIBRARY: Final = re.compile(r"node_modules|aws-cdk-lib|site-packages|jsii|node:")
 
 
@@ -47,67 +51,103 @@ def advise(
     advice, value = _advise_template(result, difference, finding, redactor)
     if not is_generated(scanner.state):
         return advice, value
+
     old = try_parse_json(finding.expected)
     if isinstance(old, Mapping | list) and value is not ABSENT:
         planner = ValuePlanner(result.record, result.live or {}, scanner.context)
         new = planner.merge(get_property(finding.resource_type, finding.path), old, value)
         parts = {"add": _subtract(new, old), "remove": _subtract(old, new)}
         if changes := {key: part for key, part in parts.items() if part is not ABSENT}:
-            advice, value = f"change {format_path(finding.path)}", redactor.redact(changes)
-    return advice, redactor.redact(_insert_construct_paths(value, scanner.state.records.values()))
+            advice = f"change {format_path(finding.path)}"
+            value = redactor.redact(changes)
+
+    with_construct_paths = _insert_construct_paths(value, scanner.state.records.values())
+    return advice, redactor.redact(with_construct_paths)
 
 
 def _advise_template(
     result: ResourceScanResult, difference: Difference, finding: Finding, redactor: Redactor
 ) -> tuple[str, Redacted]:
-    path = finding.path
+    """Return the advice for a template that is written by hand."""
     if finding.kind is Kind.DELETED:
-        return (
-            "remove the resource from the template, or give it a new logical id to create it again",
-            NO_VALUE,
-        )
-    if path == (CODE_HASH,):
+        advice = "remove the resource from the template, or give it a new logical id to create it again"
+        return advice, NO_VALUE
+    if finding.path == (CODE_HASH,):
         return "copy the live code (`aws lambda get-function`) into the function's source", NO_VALUE
-    note = f" (with a secret reference in place of {MASK})" if MASK in str(finding.live) else ""
-    if finding.kind is Kind.ADDITION and finding.live is not ABSENT:
-        addition = result.children.additions.get(difference.path) if result.children else None
-        return _advise_declaration(addition.collection.declared_by if addition else (), finding, note)
+    if finding.kind is not Kind.ADDITION or finding.live is ABSENT:
+        return _advise_property(result, finding, redactor)
+
+    if result.children:
+        addition = result.children.additions.get(difference.path)
+        if addition and addition.collection.declared_by:
+            return _advise_declaration(addition.collection.declared_by[0], finding)
+    return f"declare it. AWS describes it{_format_secret_note(finding)} as", finding.live
+
+
+def _advise_property(
+    result: ResourceScanResult, finding: Finding, redactor: Redactor
+) -> tuple[str, Redacted]:
+    path = finding.path
     parent = get_property(finding.resource_type, path[:-1])
     is_element = is_list_element(parent, finding.live)
+
     live = finding.live
-    if is_element or not has_elements(parent):
-        prop = parent.element if is_element else get_property(finding.resource_type, path)
+    if is_element:
+        live = redactor.redact(to_declared_value(parent.element, live))
+    elif not has_elements(parent):
+        prop = get_property(finding.resource_type, path)
         live = redactor.redact(to_declared_value(prop, live))
+
     block = find_unset_block(finding.resource_type, result.live, path)
     if live is ABSENT or block != path:
         return f"remove {format_path(block)} from the template", NO_VALUE
+
+    note = _format_secret_note(finding)
     if has_pairs(parent) or not is_element:
         return f"set {format_path(path)}{note} to", live
     return f"declare this element of {format_path(path[:-1])}{note}", live
 
 
-def _advise_declaration(types: Sequence[DeclaredBy], finding: Finding, note: str) -> tuple[str, Redacted]:
+def _advise_declaration(declared_by: DeclaredBy, finding: Finding) -> tuple[str, Redacted]:
     """Convert the API's description of an added child to properties, and name those that it lacks."""
-    if not types:
-        return f"declare it. AWS describes it{note} as", finding.live
-    declared_by, live = types[0], finding.live
-    schema = get_schema(declared_by.resource_type)
-    fields = list(map(str, live)) if isinstance(live, Mapping) else []
-    read_only = {path[0] for path in schema.read_only if len(path) == 1} if schema else set()
-    writable = (
-        {k: schema.root.get_field(k) for k in schema.root.properties if k not in read_only} if schema else {}
-    )
-    parent = declared_by.parent.partition(".")[0]
-    values = [name for name in fields if name in writable and name != parent]
-    missing = [name for name, shape in writable.items() if shape.required and name not in (*values, parent)]
-    others = [name for name in fields if name not in writable and name not in read_only]
+    live = finding.live
+    live_fields = []
+    if isinstance(live, Mapping):
+        live_fields = [str(name) for name in live]
+
+    read_only = set()
+    writable = []
+    required = []
+    if schema := get_schema(declared_by.resource_type):
+        read_only = {path[0] for path in schema.read_only if len(path) == 1}
+        writable = [name for name in schema.root.properties if name not in read_only]
+        required = [name for name in writable if schema.root.get_field(name).required]
+
+    parent_property = declared_by.parent.partition(".")[0]
+    usable = [name for name in live_fields if name in writable and name != parent_property]
+    missing = [name for name in required if name not in usable and name != parent_property]
+    unknown = [name for name in live_fields if name not in writable and name not in read_only]
+
+    note = _format_secret_note(finding)
     sentences = [f"declare it as {declared_by.resource_type}"]
-    sentences += [f"Refer to {finding.logical_id} in {declared_by.parent}"] if parent else []
-    sentences += [f"Set the required {', '.join(missing)}"] if missing else []
-    if not values:
-        return ". ".join([*sentences, f"AWS describes it{note} as"]), live
-    sentences += [f"Check whether the live {', '.join(others)} need a property"] if others else []
-    return ". ".join([*sentences, f"Use these properties{note}"]), select_fields(live, values)
+    if parent_property:
+        sentences.append(f"Refer to {finding.logical_id} in {declared_by.parent}")
+    if missing:
+        sentences.append(f"Set the required {', '.join(missing)}")
+    if not usable:
+        sentences.append(f"AWS describes it{note} as")
+        return ". ".join(sentences), live
+
+    if unknown:
+        sentences.append(f"Check whether the live {', '.join(unknown)} need a property")
+    sentences.append(f"Use these properties{note}")
+    return ". ".join(sentences), select_fields(live, usable)
+
+
+def _format_secret_note(finding: Finding) -> str:
+    if MASK in str(finding.live):
+        return f" (with a secret reference in place of {MASK})"
+    return ""
 
 
 def _subtract(value: Any, other: Any) -> Any:
@@ -116,23 +156,39 @@ def _subtract(value: Any, other: Any) -> Any:
         fields = {key: _subtract(item, other.get(key, ABSENT)) for key, item in value.items()}
         return {key: item for key, item in fields.items() if item is not ABSENT} or ABSENT
     if isinstance(value, list):
-        return diff_lists(other if isinstance(other, list) else [other], value)[1] or ABSENT
-    return ABSENT if value == other or (isinstance(other, list) and value in other) else value
+        _removed, added = diff_lists(wrap_in_list(other), value)
+        return added or ABSENT
+    if value == other or (isinstance(other, list) and value in other):
+        return ABSENT
+    return value
 
 
 def _insert_construct_paths(value: Any, records: Iterable[ResourceState]) -> Any:
     """Replace ids and ARNs with `<Shop/Jobs/Resource>` and `<Shop/Jobs/Resource.Arn>`."""
-    names = {
-        text: f"<{record.construct_path or record.logical_id}{key and '.'}{key}>"
-        for record in sorted(records, key=lambda record: not record.resource_type.endswith("Policy"))
-        for key, text in (*record.attributes.items(), ("", record.source_id or record.physical_id))
-        if isinstance(text, str) and DISTINCTIVE.fullmatch(text) and key.endswith("Arn" if key else "")
-    }
-    ids = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-    pattern = re.compile(rf"(?<![\w.-])({ids})(?![\w-])")
-    return map_leaves(
-        value, lambda v: pattern.sub(lambda m: names.get(m[0], ""), v) if isinstance(v, str) else v
-    )
+    placeholders = _build_placeholders(records)
+    longest_first = sorted(placeholders, key=len, reverse=True)
+    alternatives = "|".join(map(re.escape, longest_first))
+    pattern = re.compile(rf"(?<![\w.-])({alternatives})(?![\w-])")
+
+    def replace_ids(leaf: Any) -> Any:
+        if not isinstance(leaf, str):
+            return leaf
+        return pattern.sub(lambda match: placeholders.get(match[0], ""), leaf)
+
+    return map_leaves(value, replace_ids)
+
+
+def _build_placeholders(records: Iterable[ResourceState]) -> dict[str, str]:
+    """Return the placeholder for each id and ARN of the resources."""
+    placeholders = {}
+    # A policy can have the id of its resource. Policies come first, so that the resource overwrites them.
+    for record in sorted(records, key=lambda record: not record.resource_type.endswith("Policy")):
+        construct = record.construct_path or record.logical_id
+        for attribute, text in record.attributes.items():
+            if attribute.endswith("Arn") and isinstance(text, str):
+                placeholders[text] = f"<{construct}.{attribute}>"
+        placeholders[record.source_id or record.physical_id] = f"<{construct}>"
+    return {text: placeholder for text, placeholder in placeholders.items() if DISTINCTIVE.fullmatch(text)}
 
 
 def read_source_lines(assembly: Path) -> dict[str, str]:
@@ -140,16 +196,25 @@ def read_source_lines(assembly: Path) -> dict[str, str]:
     lines = {}
     for path, entries in _iter_metadata(assembly):
         traces = [entry for entry in entries if get_value(entry, ("type",)) == "aws:cdk:creationStack"]
-        frames = (_FRAME.search(text) for text in iter_strings(traces) if not _LIBRARY.search(text))
-        if frame := next(filter(None, frames), None):
-            lines[path] = frame[1]
+        for text in iter_strings(traces):
+            frame = _FRAME.search(text)
+            if frame and not _LIBRARY.search(text):
+                lines[path] = frame[1]
+                break
     return lines
 
 
 def _iter_metadata(assembly: Path) -> Iterator[tuple[str, list[object]]]:
+    """Yield each construct path with its metadata entries, including those of the app's stages."""
     for directory in (assembly, *assembly.glob("assembly-*")):
         for file in (directory / "manifest.json", *directory.glob("*.metadata.json")):
-            with suppress(OSError, ValueError):  # The construct path is enough to find the line.
-                for key, entries in iter_fields(json.loads(file.read_bytes()) if file.is_file() else {}):
-                    if key.startswith("/") and isinstance(entries, list):
-                        yield key[1:], entries
+            for key, entries in iter_fields(_read_metadata_file(file)):
+                if key.startswith("/") and isinstance(entries, list):
+                    yield key.removeprefix("/"), entries
+
+
+def _read_metadata_file(file: Path) -> Any:
+    with suppress(OSError, ValueError):  # The construct path is enough for the user to find the line.
+        if file.is_file():
+            return json.loads(file.read_bytes())
+    return {}

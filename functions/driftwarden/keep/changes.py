@@ -52,8 +52,12 @@ class ResourceChange:
     def can_change_attribute(self, resource_type: str, name: str) -> bool:
         """Return whether an update in place could change an attribute that is not a declared property."""
         paths = (*self.paths, *self.undetermined)
-        if all(path and get_property(resource_type, path[:1]).is_resource_tags for path in paths):
+        only_tags_change = all(
+            path and get_property(resource_type, path[:1]).is_resource_tags for path in paths
+        )
+        if only_tags_change:
             return False
+
         spec = get_declaration(resource_type)
         if spec and name in spec.attributes:
             declared = spec.attributes[name]
@@ -63,19 +67,27 @@ class ResourceChange:
 
 def requires_replacement(resource_type: str, paths: Iterable[Path], source: SourceKind) -> bool:
     """Return whether a change at one of the paths always replaces a resource."""
-    schema, spec = get_schema(resource_type), get_declaration(resource_type)
-    by_cdkd = spec.cdkd_replaces if spec and source is SourceKind.CDKD else ()
-    patterns = [*(schema.create_only if schema else ()), *((name,) for name in by_cdkd)]
-    return any(
-        len(path) >= len(pattern) and _overlaps(path, pattern) for path in paths for pattern in patterns
-    )
+    create_only: list[SchemaPath] = []
+    if schema := get_schema(resource_type):
+        create_only.extend(schema.create_only)
+    spec = get_declaration(resource_type)
+    if spec and source is SourceKind.CDKD:
+        create_only.extend((name,) for name in spec.cdkd_replaces)
+
+    for path in paths:
+        # A change of a block need not change the create-only property inside it.
+        if any(len(path) >= len(pattern) and _overlaps(path, pattern) for pattern in create_only):
+            return True
+    return False
 
 
 def allows_replacement(resource_type: str, paths: Iterable[Path]) -> bool:
-    """Return whether a change at one of the paths could replace a resource, as any can a custom one."""
+    """Return whether a change at one of the paths could replace a resource."""
     schema = get_schema(resource_type)
-    is_custom = schema is None or resource_type == "AWS::CloudFormation::CustomResource"
-    patterns = (*schema.create_only, *schema.conditional_create_only) if schema and not is_custom else [()]
+    if schema is None or resource_type == "AWS::CloudFormation::CustomResource":
+        return bool(list(paths))  # The provider of a custom resource can replace it after any change.
+
+    patterns = (*schema.create_only, *schema.conditional_create_only)
     return any(_overlaps(path, pattern) for path in paths for pattern in patterns)
 
 

@@ -1,7 +1,10 @@
 """Compare a deployed declaration with a new one, either of which may have unknown or secret parts.
 
-This is not the comparison with live values. Both tools update a resource whenever the text of a property
-changes, even if AWS treats the two values as equivalent.
+This is not the comparison with live values. CloudFormation and cdkd update a resource whenever the text of a
+property changes, even if AWS treats the two values as equivalent.
+
+A change from `30` to `60` is certain. A change from a masked secret to `abc` is only possible, because the
+secret could be `abc`.
 """
 
 from __future__ import annotations
@@ -44,7 +47,8 @@ class DeclarationComparer:
 
     Attributes:
         compares_text: Whether `30` equals `"30"`. It does in CloudFormation, but not in cdkd.
-        original_texts: If a deployed `?` can stand for a non-ASCII character, a value that has the originals.
+        original_texts: CloudFormation can return a deployed `café` as `caf?`. If that may have happened, a
+            value in which to look for the original strings. Otherwise ABSENT.
     """
 
     compares_text: bool
@@ -53,20 +57,27 @@ class DeclarationComparer:
     def iter_changes(self, old: Any, new: Any, path: Path = ()) -> Iterator[tuple[Path, bool]]:
         """Yield each path that may differ, with whether it certainly does. Paths include list indexes."""
         if isinstance(old, Mapping) and isinstance(new, Mapping):
-            if self.original_texts is not ABSENT:
-                old = dict(zip(restore_text(list(old), list(new)), old.values(), strict=True))
+            if self._has_lossy_text:
+                restored_keys = restore_text(list(old), list(new))
+                old = dict(zip(restored_keys, old.values(), strict=True))
             for key in {**old, **new}:
                 yield from self.iter_changes(old.get(key, ABSENT), new.get(key, ABSENT), (*path, key))
         elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-            for index, pair in enumerate(zip(old, new, strict=True)):
-                yield from self.iter_changes(*pair, (*path, index))
+            for index, old_element in enumerate(old):
+                yield from self.iter_changes(old_element, new[index], (*path, index))
         elif _is_hidden(old) or _is_hidden(new):
-            yield path, old is ABSENT or new is ABSENT or NEW_VALUE in str(new)
+            is_certain = old is ABSENT or new is ABSENT or NEW_VALUE in str(new)
+            yield path, is_certain
         elif not self._is_equal(old, new):
-            if self.original_texts is ABSENT or restore_text(old, new) != new:
+            differs_only_in_lost_characters = self._has_lossy_text and restore_text(old, new) == new
+            if not differs_only_in_lost_characters:
                 yield path, True
             elif restore_text(old, self.original_texts) != new:
                 yield path, False
+
+    @property
+    def _has_lossy_text(self) -> bool:
+        return self.original_texts is not ABSENT
 
     def _is_equal(self, old: Any, new: Any) -> bool:
         if self.compares_text and all(isinstance(value, str | int | float) for value in (old, new)):
@@ -90,32 +101,41 @@ def trace_expression(evaluator: Evaluator, expression: Any, path: Path = ()) -> 
     return [expression, *_iter_inputs(evaluator, expression, set())]
 
 
-def _iter_inputs(evaluator: Evaluator, node: Any, conditions: set[str]) -> Iterator[Any]:
-    template, result = evaluator.template, ABSENT
+def _iter_inputs(evaluator: Evaluator, node: Any, seen_conditions: set[str]) -> Iterator[Any]:
+    """Yield each function's result, and the variables, mappings and conditions that it reads."""
+    result = ABSENT
     if is_function(node):
-        yield (result := evaluator.evaluate(node))
+        result = evaluator.evaluate(node)
+        yield result
+
     match node:
         case {"Fn::Sub": str(text)}:
             yield from (evaluator.evaluate({"Ref": name}) for name in list_variables(text))
-        case {"Fn::Sub": [str(text), Mapping() as local]}:
-            yield from (
-                evaluator.evaluate({"Ref": name}) for name in list_variables(text) if name not in local
-            )
+        case {"Fn::Sub": [str(text), Mapping() as local_variables]}:
+            names = [name for name in list_variables(text) if name not in local_variables]
+            yield from (evaluator.evaluate({"Ref": name}) for name in names)
         case {"Fn::FindInMap": _} if has_unknown(result):
-            yield template.mappings
-        case {"Fn::If": [str(name), *_]} | {"Condition": str(name)} if name not in conditions:
-            conditions.add(name)
-            yield (condition := get_value(template.conditions, (name,)))
-            yield from _iter_inputs(evaluator, condition, conditions)
-    if isinstance(node, Mapping | list):
-        for child in node.values() if isinstance(node, Mapping) else node:
-            yield from _iter_inputs(evaluator, child, conditions)
+            yield evaluator.template.mappings
+        case {"Fn::If": [str(name), *_]} | {"Condition": str(name)} if name not in seen_conditions:
+            seen_conditions.add(name)
+            condition = get_value(evaluator.template.conditions, (name,))
+            yield condition
+            yield from _iter_inputs(evaluator, condition, seen_conditions)
+
+    if isinstance(node, Mapping):
+        yield from _iter_inputs(evaluator, list(node.values()), seen_conditions)
+    elif isinstance(node, list):
+        for child in node:
+            yield from _iter_inputs(evaluator, child, seen_conditions)
 
 
 def register_no_echo(template: Template | None, values: Mapping[str, Any], redactor: Redactor) -> None:
     """Add the default and the given value of each NoEcho parameter to the redactor."""
-    for name, declaration in template.parameters.items() if template else ():
-        if has_no_echo(declaration):
-            for value in (declaration.get("Default"), values.get(name)):
-                if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
-                    redactor.add_no_echo(str(value))
+    if template is None:
+        return
+    for name, declaration in template.parameters.items():
+        if not has_no_echo(declaration):
+            continue
+        for value in (declaration.get("Default"), values.get(name)):
+            if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
+                redactor.add_no_echo(str(value))

@@ -1,4 +1,8 @@
-"""One version of the user's file, resolved with the inputs of the deployed stack."""
+"""One version of the user's file, resolved with the inputs of the deployed stack.
+
+The first draft is the file as it is, and each patch makes a new one. Comparing two drafts shows all that a
+patch changes, such as a second queue that uses the same parameter.
+"""
 
 from __future__ import annotations
 
@@ -32,19 +36,27 @@ class Draft:
     """
 
     def __init__(self, text: str, parameters: Mapping[str, str], stack: StackLoader) -> None:
-        self.text, self.parameters, self.stack = text, parameters, stack
-        self.source = self.template = parse_template(text)
+        self.text = text
+        self.parameters = parameters
+        self.stack = stack
+        self.source = parse_template(text)
+
         document = self.source.document
         transforms = document.get("Transform") or []
         is_sam = transforms in (SAM_TRANSFORM, [SAM_TRANSFORM])
-        if (transforms and not is_sam) or any("Fn::" in key for key in (*document, *document["Resources"])):
+        # `Fn::Transform` and `Fn::ForEach` can stand in place of a section or a resource.
+        has_macro = any("Fn::" in key for key in (*document, *document["Resources"]))
+        if has_macro or (transforms and not is_sam):
             raise Refusal("The file has a transform other than SAM, which only CloudFormation can expand")
+
         defaults = {
             name: to_text(item["Default"])
             for name, item in self.source.parameters.items()
             if isinstance(item.get("Default"), str | int | float)
         }
         inputs = replace(stack.inputs, parameters={**defaults, **stack.inputs.parameters, **parameters})
+
+        self.template = self.source
         if is_sam:
             self.template = expand_sam(self.source, inputs)
         self.resolver = TemplateResolver(self.template, inputs, stack)
@@ -57,6 +69,7 @@ class Draft:
         is_created = not isinstance(condition, str) or self.evaluator.evaluate_condition(condition)
         if declaration.get("Type") != deployed.resource_type or not is_created:
             raise Refusal("The file does not declare this resource", "Name the template of this stack")
+
         record = self.resolver.resolve_resource(deployed.logical_id)
         return replace(
             deployed,
@@ -70,7 +83,8 @@ class Draft:
 
     def list_changes(self, other: Draft) -> list[Path]:
         """Return the paths in `template` at which an expression, or anything that it reads, differs."""
-        own, others = self._traces, other._traces
+        own = self._traces
+        others = other._traces
         return [path for path in own | others if own.get(path) != others.get(path)]
 
     @cached_property
@@ -82,8 +96,14 @@ class Draft:
 
 
 def _iter_expressions(value: Any, path: Path) -> Iterator[tuple[Path, Any]]:
+    """Yield each scalar, list and intrinsic function in nested maps, with its path."""
+    if value is None:
+        return
     if isinstance(value, Mapping) and not is_function(value):
         for key, item in value.items():
             yield from _iter_expressions(item, (*path, key))
-    elif value is not None:
-        yield path, {"Condition": value} if path[2:] == ("Condition",) else value
+    elif path[2:] == ("Condition",):
+        # In this form, the trace of `Resources.Queue.Condition` includes the condition's definition.
+        yield path, {"Condition": value}
+    else:
+        yield path, value

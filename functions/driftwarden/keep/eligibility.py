@@ -1,4 +1,7 @@
-"""The findings that are never written into a file, whatever the file says."""
+"""Refuse the findings that are never written into a file, whatever the file says.
+
+Examples are a secret, a deleted resource, and a critical finding that the user did not name with `--only`.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import ABSENT, SeverityLevel, StackState
+from driftwarden.core.model import ABSENT, Path, SeverityLevel, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.refusal import Refusal
@@ -26,13 +29,26 @@ _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSett
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Candidate:
-    """A finding with its real values. It `is_named` if `--only` names this very finding."""
+    """A finding with its real values.
+
+    Attributes:
+        result: The scan of its resource.
+        difference: The unmasked values.
+        finding: The masked values, which can be shown.
+        is_selected: Whether the user wants to keep it.
+        is_named: Whether `--only` names this very finding, and not just its resource.
+    """
 
     result: ResourceScanResult = field(repr=False)
     difference: Difference
     finding: Finding
     is_selected: bool
     is_named: bool
+
+    @property
+    def template_path(self) -> Path:
+        """Where the expanded template declares the value."""
+        return ("Resources", self.finding.logical_id, "Properties", *self.difference.path)
 
     @property
     def is_independent(self) -> bool:
@@ -43,10 +59,9 @@ class Candidate:
     @property
     def is_outside_properties(self) -> bool:
         """Whether it is a deletion, an added child or function code."""
-        return self.finding.kind in (Kind.DELETED, Kind.ADDITION) or self.finding.path[0] in (
-            CODE_HASH,
-            "Code",
-        )
+        if self.finding.kind in (Kind.DELETED, Kind.ADDITION):
+            return True
+        return self.finding.path[0] in (CODE_HASH, "Code")
 
 
 def build_secret_refusal() -> Refusal:
@@ -67,7 +82,8 @@ def check_stack(state: StackState) -> None:
 
 def check_candidate(item: Candidate) -> None:
     """Raise Refusal if a finding must not be kept, in a template or in a program."""
-    finding, difference = item.finding, item.difference
+    finding = item.finding
+    difference = item.difference
     if finding.kind is Kind.DELETED:
         raise Refusal("The resource was deleted", "Remove it and the references to it by hand, or restore it")
     if finding.kind is Kind.ADDITION:
@@ -76,6 +92,7 @@ def check_candidate(item: Candidate) -> None:
         raise Refusal("It is function code", "Copy the live code (`aws lambda get-function`) into the source")
     if difference.owner_stack:
         raise Refusal(f"Another stack declares it ({difference.owner_stack})", "Keep it in that stack")
+
     is_secret = has_masked([finding.live, *finding.path]) or contains_unknown(difference.live)
     if is_secret and finding.live is not ABSENT:
         raise build_secret_refusal()
@@ -93,6 +110,7 @@ def _check_declarable(item: Candidate) -> None:
         raise Refusal(
             "The policy's other targets would get this edit too", "Declare a separate policy for this target"
         )
+
     prop = get_property(finding.resource_type, difference.path)
     if prop.create_only:
         raise build_replacement_refusal()
@@ -108,15 +126,15 @@ def check_variables(item: Candidate, remove_identifiers: Callable[[str], str]) -
 
     Reports mask only what is probably a credential. A file goes into git, so here a doubt is enough.
     """
+    if item.is_named:
+        return
+
     difference = item.difference.unhashed or item.difference
     declared = set(iter_strings(difference.expected))
     for path, value in iter_leaves(difference.live, difference.path):
-        is_new = isinstance(value, str) and value not in declared and not item.is_named
-        if (
-            is_new
-            and _VARIABLE_PATH.search("/".join(map(str, path)))
-            and is_opaque(remove_identifiers(value))
-        ):
+        is_new = isinstance(value, str) and value not in declared
+        is_variable = _VARIABLE_PATH.search("/".join(map(str, path)))
+        if is_new and is_variable and is_opaque(remove_identifiers(value)):
             step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
             raise Refusal("The variable has an opaque value, which could be a credential", step)
 

@@ -1,13 +1,21 @@
-"""Follow a changed value through the intrinsic functions to the place that supplies it."""
+"""Follow a changed value through the intrinsic functions to the place that supplies it.
+
+Suppose that `DelaySeconds` must change from 1 to 9. What is edited depends on its expression:
+
+    1                                   the literal
+    !Ref Delay                          nothing in the file, but the deploy must pass `Delay=9`
+    !If [IsProd, 1, 0]                  the branch that this stack takes
+    !FindInMap [Stages, prod, Delay]    that entry of `Mappings`
+
+Throughout this module, `expression` is what the file has at `path`, `old` is its resolved value, and `new` is
+the value that it must resolve to.
+"""
 
 from __future__ import annotations
 
 import json
-import math
-import re
 from collections.abc import Callable, Mapping
-from functools import reduce
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
@@ -15,28 +23,26 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.eligibility import build_secret_refusal
 from driftwarden.keep.identifiers import list_inputs
+from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import Edit, TemplateText
 from driftwarden.keep.values import normalize, pair_elements
-from driftwarden.secrets import MASK
-from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
-from driftwarden.state.template.parser import has_no_echo
 
 _NO_VALUE: Final = {"Ref": "AWS::NoValue"}
-_CONSTRAINTS: Final[Mapping[str, Callable[[str, Any], object]]] = {
-    "Type": lambda text, kind: "Number" not in kind or math.isfinite(float(text)),
-    "AllowedValues": lambda text, allowed: text in normalize(allowed),
-    "AllowedPattern": lambda text, pattern: re.fullmatch(pattern, text),
-    "MinLength": lambda text, limit: len(text) >= int(limit),
-    "MaxLength": lambda text, limit: len(text) <= int(limit),
-    "MinValue": lambda text, limit: float(text) >= float(limit),
-    "MaxValue": lambda text, limit: float(text) <= float(limit),
-}
+_TRUE_BRANCH: Final = 1
+_FALSE_BRANCH: Final = 2
+
+
+class _ListEdit(NamedTuple):
+    """An insertion or a removal at a position in the file's list. `rank` orders those at one position."""
+
+    position: int
+    rank: int
+    edit: Edit
 
 
 class ExpressionEditor:
@@ -53,14 +59,17 @@ class ExpressionEditor:
     """
 
     def __init__(self, draft: Draft, build: Callable[[Any, Any], Any] = lambda value, _: value) -> None:
-        self._draft, self._build = draft, build
+        self._draft = draft
+        self._build = build
         self.edits: list[Edit] = []
         self.parameters: dict[str, str] = {}
         self.notes: list[str] = []
 
     def apply(self, text: str) -> str:
         """Return the text with the edits."""
-        return reduce(lambda current, edit: TemplateText(current).apply(edit), self.edits, text)
+        for edit in self.edits:
+            text = TemplateText(text).apply(edit)
+        return text
 
     def change(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT."""
@@ -86,11 +95,15 @@ class ExpressionEditor:
         self, path: Path, expression: Any, old: Mapping[str, Any], new: Mapping[str, Any]
     ) -> None:
         # An id can replace a reference under another key, as when a route gets another kind of target.
-        removed = [expression.get(key) for key in old if key not in new]
-        for text in filter(is_opaque, iter_strings([new[key] for key in new if key not in old])):
-            self._build(text, removed)
+        removed_expressions = [expression.get(key) for key in old if key not in new]
+        added_values = [new[key] for key in new if key not in old]
+        for text in iter_strings(added_values):
+            if is_opaque(text):
+                self._build(text, removed_expressions)  # Refuses the id if a reference is lost.
+
         for key in {**new, **old}:  # Additions come first, so that the map is never empty.
-            self.change((*path, key), *(get_value(side, (key,)) for side in (expression, old, new)))
+            step = (key,)
+            self.change(path + step, get_value(expression, step), get_value(old, step), get_value(new, step))
 
     def _remove(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
@@ -106,23 +119,33 @@ class ExpressionEditor:
         if isinstance(old, Mapping):
             self.edits.append(Edit(path, [expression], "wrap"))
             self._change_list(path, [expression], [old], new)
-        else:
-            self.edits.append(Edit(path, [expression if v == old else self._to_expression(v) for v in new]))
+            return
+
+        elements = []
+        for value in new:
+            if value == old:
+                elements.append(expression)
+            else:
+                elements.append(self._to_expression(value))
+        self.edits.append(Edit(path, elements))
 
     def _replace(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         if is_hidden(old):
             raise Refusal(
                 "The value comes from a dynamic reference", "Change it in the service that stores it"
             )
+
+        has_references = any(is_function(node) for node in iter_nodes(expression))
         if is_json(expression) and isinstance(new, Mapping | list):
-            new = self._to_expression(self._change_document(expression, new), expression)
-        elif any(map(is_function, iter_nodes(expression))) and old is not ABSENT and new != []:
+            document = self._change_document(expression, new)
+            written = self._to_expression(document, expression)
+        elif has_references and old is not ABSENT and new != []:
             raise Refusal("The value has another shape in AWS, so its references would be lost")
         elif isinstance(expression, str) and isinstance(new, int | float):
-            new = to_text(new)
+            written = to_text(new)  # A quoted number stays quoted.
         else:
-            new = self._to_expression(new, expression)
-        self.edits.append(Edit(path, new))
+            written = self._to_expression(new, expression)
+        self.edits.append(Edit(path, written))
 
     def _to_expression(self, value: Any, replaced: Any = None) -> Any:
         if is_hidden(value):
@@ -133,115 +156,135 @@ class ExpressionEditor:
         is_true = self._draft.evaluator.evaluate_condition(condition)
         if not isinstance(is_true, bool):
             raise Refusal(f"The value depends on the condition {condition}, whose result is unknown")
-        path, branch = (*path, "Fn::If", 1 if is_true else 2), arguments[1 if is_true else 2]
-        if new is ABSENT and get_value(branch, ("Fn::If",)) is ABSENT:
+
+        index = _TRUE_BRANCH if is_true else _FALSE_BRANCH
+        path = (*path, "Fn::If", index)
+        branch = arguments[index]
+        if new is ABSENT and not _is_call(branch, "Fn::If"):
             self.edits.append(Edit(path, _NO_VALUE))
         else:
             self.change(path, branch, old, new)
 
     def _change_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        parameters = self._draft.source.parameters
+        parameter_by_variable = {"${" + name + "}": name for name in parameters}
         match expression:
-            case {"Ref": str(name)} if name in self._draft.source.parameters:
-                # The id of one of the stack's resources is no value to pass to a deploy.
-                if not self._is_resource_id(new):
-                    return self._change_parameter(name, new)
-            case {"Fn::Sub": str(text)} if text in (f"${{{name}}}" for name in self._draft.source.parameters):
-                return self._change_parameter(text[2:-1], new)
+            # The id of one of the stack's resources is no value to pass to a deploy.
+            case {"Ref": str(name)} if name in parameters and not self._is_resource_id(new):
+                self._change_parameter(name, new)
+            case {"Fn::Sub": str(text)} if text in parameter_by_variable:
+                self._change_parameter(parameter_by_variable[text], new)
             case {"Fn::FindInMap": [_, _, _]}:
-                entry = (
-                    "Mappings",
-                    *map(str, normalize(self._draft.evaluator.evaluate(expression["Fn::FindInMap"]))),
-                )
-                if (value := get_value(self._draft.source.document, entry)) is ABSENT:
-                    raise Refusal("The value comes from a mapping entry that cannot be determined")
-                _check_name(entry[-1], new)
-                editor = ExpressionEditor(self._draft)  # A mapping cannot contain references.
-                editor.change(entry, value, old, new)
-                return self.edits.extend(editor.edits)
+                self._change_mapping_entry(expression["Fn::FindInMap"], old, new)
+            case _:
+                self._replace_function(path, expression, old, new)
+
+    def _change_mapping_entry(self, arguments: list[Any], old: Any, new: Any) -> None:
+        keys = [str(key) for key in normalize(self._draft.evaluator.evaluate(arguments))]
+        path = ("Mappings", *keys)
+        entry = get_value(self._draft.source.document, path)
+        if entry is ABSENT:
+            raise Refusal("The value comes from a mapping entry that cannot be determined")
+        check_credential_name(path[-1], new)
+
+        literal_editor = ExpressionEditor(self._draft)  # A mapping cannot contain references.
+        literal_editor.change(path, entry, old, new)
+        self.edits.extend(literal_editor.edits)
+
+    def _replace_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+        """Write a new expression in place of one that has no single input to change, such as `Fn::Join`."""
         if is_hidden(old):
             raise Refusal("The file builds the value from a secret, or from a value that is unknown")
-        is_document = isinstance(try_parse_json(old), Mapping) or (
-            isinstance(old, str) and "\n" in old.strip()
-        )
-        if is_document or "Fn::Base64" in expression:
-            raise Refusal(f"The value is a document that {next(iter(expression))} builds")
-        self.edits.append(Edit(path, written := self._to_expression(new, expression)))
-        lost = [name for name in list_inputs(expression) if name not in list_inputs(written)]
-        if names := [name for name in lost if name in self._draft.source.parameters]:
+        is_json_object = isinstance(try_parse_json(old), Mapping)
+        is_multiline = isinstance(old, str) and "\n" in old.strip()
+        if is_json_object or is_multiline or "Fn::Base64" in expression:
+            function = next(iter(expression))
+            raise Refusal(f"The value is a document that {function} builds")
+
+        written = self._to_expression(new, expression)
+        self.edits.append(Edit(path, written))
+
+        lost_inputs = [name for name in list_inputs(expression) if name not in list_inputs(written)]
+        if names := [name for name in lost_inputs if name in self._draft.source.parameters]:
             self.notes.append(f"{format_path(path[1:])} no longer uses the parameter {', '.join(names)}.")
-        return None
 
     def _is_resource_id(self, value: Any) -> bool:
         try:
             written = self._build(value, None)
         except Refusal:
             return False
-        names = list_inputs(written) if get_value(written, ("Fn::Sub",)) is ABSENT else ()
+        if _is_call(written, "Fn::Sub"):
+            return False
+        names = list_inputs(written)
         return any(name.partition(".")[0] in self._draft.template.resources for name in names)
 
     def _change_parameter(self, name: str, new: Any) -> None:
-        declaration = self._draft.source.parameters[name]
-        if "SSM::Parameter::Value" in declaration["Type"]:
-            raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
-        if has_no_echo(declaration):
-            raise Refusal(f"The parameter {name} has NoEcho", "Pass the live value yourself when you deploy")
-        _check_name(name, new)
-        texts = normalize(new) if isinstance(new, list) else [new if isinstance(new, str) else normalize(new)]
-        for keyword, test in _CONSTRAINTS.items():
-            try:
-                is_valid = all(
-                    keyword not in declaration or test(text, declaration[keyword]) for text in texts
-                )
-            except (TypeError, ValueError, re.error):
-                is_valid = False
-            if not is_valid:
-                raise Refusal(
-                    f"The {keyword} of the parameter {name} does not allow the value", "Widen it first"
-                )
-        if name in iter_strings(self._draft.source.document.get("Rules")):
+        template = self._draft.source
+        self.parameters[name] = format_parameter_value(name, template.parameters[name], new)
+        if name in iter_strings(template.document.get("Rules")):
             self.notes.append(f"Check that the template's Rules allow the new value of the parameter {name}.")
-        self.parameters[name] = ",".join(map(str, texts))
 
     def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:
-        indexes = [
-            n for n, item in enumerate(expressions) if self._draft.evaluator.evaluate(item) is not ABSENT
-        ]
-        if len(indexes) != len(old):
+        """Change, insert and remove single elements, so that the others keep their text.
+
+        An index counts in `old` or `new`, and a position in `expressions`. The two differ after an
+        expression that resolves to `AWS::NoValue`.
+        """
+        positions = self._list_active_positions(expressions)
+        if len(positions) != len(old):
             raise Refusal("It is unknown which elements of the list the file declares")
-        kept: dict[int, int] = {}
-        pairs = pair_elements(old, new)
-        replaced = {after: expressions[indexes[before]] for before, after in pairs.items()}
-        for before, after in pairs.items():
-            if after > max(kept, default=-1):  # An element that moves is removed and inserted.
-                kept[after] = indexes[before]
-                self.change((*path, indexes[before]), replaced[after], old[before], new[after])
-        # Each step goes from the last element to the first, so that the other indexes stay valid.
-        steps = []
-        for after in (n for n in range(len(new)) if n not in kept):
-            position = min((index for n, index in kept.items() if n > after), default=len(expressions))
-            item = new[after]
-            written = (
-                expressions[indexes[old.index(item)]]
-                if item in old
-                else self._to_expression(item, replaced.get(after))
-            )
-            steps.append((position, after, Edit((*path, position), written, "insert")))
-        for index in {*indexes} - {*kept.values()}:
-            if get_value(expressions[index], ("Fn::If",)) is ABSENT:
-                steps.append((index, len(new), Edit((*path, index), ABSENT)))
+
+        # 1. Change the elements that stay in order. An element that moves is removed and inserted.
+        old_expressions: dict[int, Any] = {}  # By new index.
+        kept_positions: dict[int, int] = {}  # By new index.
+        for old_index, new_index in pair_elements(old, new).items():
+            position = positions[old_index]
+            old_expressions[new_index] = expressions[position]
+            if new_index > max(kept_positions, default=-1):
+                kept_positions[new_index] = position
+                self.change((*path, position), expressions[position], old[old_index], new[new_index])
+
+        # 2. Insert each other new element before the next one that is kept.
+        list_edits = []
+        for new_index, value in enumerate(new):
+            if new_index in kept_positions:
+                continue
+            if value in old:
+                written = expressions[positions[old.index(value)]]
             else:
-                self.change((*path, index), expressions[index], old[indexes.index(index)], ABSENT)
-        self.edits += (edit for *_, edit in sorted(steps, key=lambda step: step[:2], reverse=True))
+                written = self._to_expression(value, old_expressions.get(new_index))
+            following = [kept_positions[index] for index in kept_positions if index > new_index]
+            position = min(following, default=len(expressions))
+            insertion = Edit((*path, position), written, "insert")
+            list_edits.append(_ListEdit(position, rank=new_index, edit=insertion))
+
+        # 3. Remove each other old element. An `Fn::If` loses only the branch that this stack takes.
+        for position in set(positions) - set(kept_positions.values()):
+            if _is_call(expressions[position], "Fn::If"):
+                old_index = positions.index(position)
+                self.change((*path, position), expressions[position], old[old_index], ABSENT)
+            else:
+                removal = Edit((*path, position), ABSENT)
+                list_edits.append(_ListEdit(position, rank=len(new), edit=removal))
+
+        # Edit from the last element to the first, so that the other positions stay valid.
+        list_edits.sort(key=lambda item: (item.position, item.rank), reverse=True)
+        self.edits.extend(item.edit for item in list_edits)
+
+    def _list_active_positions(self, expressions: list[Any]) -> list[int]:
+        evaluate = self._draft.evaluator.evaluate
+        return [position for position, item in enumerate(expressions) if evaluate(item) is not ABSENT]
 
     def _change_document(self, text: str, new: Any) -> str:
         """Edit the JSON inside a string, so that its layout stays."""
-        editor, document = ExpressionEditor(self._draft), try_parse_json(text)
+        editor = ExpressionEditor(self._draft)
+        document = try_parse_json(text)
         editor.change((), document, document, new)
         is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
-        return editor.apply(text) if is_editable else json.dumps(new)
+        if is_editable:
+            return editor.apply(text)
+        return json.dumps(new)
 
 
-def _check_name(name: str, value: Any) -> None:
-    """Refuse a credential that only the name of its parameter or mapping entry reveals."""
-    if mask_credentials(value, (name,), "", lambda _: MASK) != value:
-        raise build_secret_refusal()
+def _is_call(expression: Any, function: str) -> bool:
+    return get_value(expression, (function,)) is not ABSENT

@@ -1,4 +1,12 @@
-"""Find the names and ids that belong to one stack, and check that a patch passes none to another stack."""
+"""Find the names and ids that belong to one stack, and check that a patch passes none to another stack.
+
+An identifier is a text that differs between the stacks of one file, such as the account id, a parameter's
+value or a queue's ARN. If a patch wrote the ARN of the production queue as a literal, the test stack would
+use that queue too. `references.py` therefore writes `!GetAtt Queue.Arn`.
+
+To find the literals that remain, the file is resolved for an imaginary "second stack", which has other
+inputs (`second_stack.py`). No identifier of this stack may newly appear there.
+"""
 
 from __future__ import annotations
 
@@ -24,15 +32,20 @@ from driftwarden.state.template.evaluator import Evaluator, list_variables
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 
 DISTINCTIVE: Final = re.compile(r"(?!(db\.|cache\.)?[a-z]+\d[\w-]*\.\w+$)((?=.*[-_.:/@\d])\S{6,}|\w{8,})")
-"""A short word such as `prod`, a phrase, or a choice such as `t3.micro` can equal a value by chance."""
+"""Texts that are unlikely to equal a value by chance.
+
+It rejects a short word such as `prod`, a phrase, and a choice such as `t3.micro`.
+"""
 _ATTRIBUTE: Final = re.compile(r"(?=.*\d).{12}")
 """Texts that may contain an attribute or an export, such as an ARN. Reading those takes requests."""
-_SECOND_VALUE: Final = re.compile(r"Second\w+")
+SECOND_VALUE: Final = re.compile(r"Second\w+")
 """The names, ids, imports and parameter values that the second stack is given."""
 _SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
 """Matches a command or an assignment. A short name can be valid Base64 by chance, but decodes to neither."""
 _MIN_STACK_NAME_LENGTH: Final = 6
-_SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
+_UNKNOWN_CONDITION: Final = "(unknown)"
+"""The condition of an expression that may fail in another stack. No resource has it, so none may use that."""
+SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
 """Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
 AWS_TERMS: Final = re.compile(
     r"^[a-z\d-]+:[A-Z*][\w*]*$|^[a-z.-]+\.amazonaws\.com$|arn:[\w-]+:\w+:(:aws:.*)?"
@@ -44,9 +57,13 @@ class Origin(IntEnum):
     """Where a value comes from. If two origins have the same value, the first is written."""
 
     LOCATION = auto()
+    """The account, the region or the stack's ARN."""
     RESOURCE = auto()
+    """The `Ref` of a resource."""
     INPUT = auto()
+    """The stack's name, a parameter, or a lookup that the file already has."""
     ATTRIBUTE = auto()
+    """An attribute of a resource, or an export."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +71,7 @@ class Identifier:
     """A text of this stack, and the expression for it.
 
     Attributes:
+        is_distinctive: Whether a text that contains it is probably built from it.
         condition: The condition without which the expression may fail, as an import can.
         is_declared: Whether it contains the name that the file gives a resource, instead of a generated one.
         second_value: For an input, its value in the second stack.
@@ -76,10 +94,15 @@ class Identifier:
 
     def is_in(self, texts: Iterable[str]) -> bool:
         """Return whether one of the texts contains the identifier outside of `AWS_TERMS`."""
-        parts = (
-            text if "arn:" in self.text else AWS_TERMS.sub("", text) for text in texts if self.text in text
-        )
-        return any(re.search(self.pattern, part) for part in parts)
+        for text in texts:
+            if self.text not in text:
+                continue
+            searched = text
+            if "arn:" not in self.text:
+                searched = AWS_TERMS.sub("", text)
+            if re.search(self.pattern, searched):
+                return True
+        return False
 
 
 class StackIdentifiers:
@@ -89,93 +112,127 @@ class StackIdentifiers:
         self._draft = draft
         # A policy can have the id of the resource that it is attached to.
         self._records = sorted(records.values(), key=lambda record: record.resource_type.endswith("Policy"))
-        self._known = [*self._iter_inputs(), *(i for r in self._records for i in self._iter_ids(r, [""]))]
+        self._known = [*self._iter_locations(), *self._iter_inputs()]
+        for record in self._records:
+            self._known += self._iter_ids(record, [{"Ref": record.logical_id}], Origin.RESOURCE)
 
     def find(self, text: str) -> list[Identifier]:
         """Return the identifiers that a text contains, the longest first."""
-        items = (*self._known, *(self._attributes if _ATTRIBUTE.search(text) or is_opaque(text) else ()))
-        return sorted((item for item in items if item.is_in([text])), key=lambda item: -len(item.text))
+        candidates = list(self._known)
+        if _ATTRIBUTE.search(text) or is_opaque(text):
+            candidates += self._attributes
+        found = [identifier for identifier in candidates if identifier.is_in([text])]
+        return sorted(found, key=lambda identifier: len(identifier.text), reverse=True)
 
     def remove(self, text: str) -> str:
         """Return a text without its ARNs and identifiers."""
-        return re.sub("|".join([r"arn:aws[^\s,;]+", *(item.pattern for item in self.find(text))]), " ", text)
+        patterns = [r"arn:aws[^\s,;]+"]
+        patterns += [identifier.pattern for identifier in self.find(text)]
+        return re.sub("|".join(patterns), " ", text)
 
     def check_second_stack(self, before: Draft, after: Draft) -> None:
         """Raise Refusal if a patch makes an identifier appear in a resource of the second stack."""
-        stacks = _create_second_stack(before), _create_second_stack(after)
-        for name in after.source.resources:
-            old, new = (_list_texts(stack, name) for stack in stacks)
-            added, replaced = sorted(new.keys() - old.keys()), old - new
-            self._check_exports(added)
-            for item in (item for text in added for item in self.find(text)):
-                if not (item.is_declared or item.is_in(replaced)):
-                    source = ", ".join(list_inputs(item.expression))
-                    raise Refusal(
-                        f"Other stacks of this file would get this stack's value of {source}. "
-                        "A reference to it would be ambiguous, circular or not valid in every stack",
-                        "Write the expression by hand",
-                    )
+        stack_before = create_second_stack(before)
+        stack_after = create_second_stack(after)
+        for logical_id in after.source.resources:
+            old_texts = count_texts(stack_before, logical_id)
+            new_texts = count_texts(stack_after, logical_id)
+            added_texts = sorted(new_texts.keys() - old_texts.keys())
+
+            self._check_exports(added_texts)
+            for text in added_texts:
+                self._check_added_text(text, replaced_texts=old_texts - new_texts)
+
+    def _check_added_text(self, text: str, replaced_texts: Counter[str]) -> None:
+        for identifier in self.find(text):
+            if identifier.is_declared or identifier.is_in(replaced_texts):
+                continue  # The file had this name before the patch.
+            source = ", ".join(list_inputs(identifier.expression))
+            raise Refusal(
+                f"Other stacks of this file would get this stack's value of {source}. "
+                "A reference to it would be ambiguous, circular or not valid in every stack",
+                "Write the expression by hand",
+            )
 
     def _check_exports(self, texts: Iterable[str]) -> None:
         """Raise Refusal if a text could contain an export, but the exports cannot be listed."""
-        literals = (_SECOND_VALUE.sub("", text) for text in texts if not _SETTING.fullmatch(text))
-        if any(
-            is_opaque(text) or "Fn::ImportValue" in list_inputs(self._draft.source.document)
-            for text in literals
-        ):
-            try:
-                self._draft.stack.list_exports()
-            except ValueUnavailable as error:
-                raise Refusal("The value could be one that another stack exports", str(error)) from None
+        if not any(self._may_contain_export(text) for text in texts):
+            return
+        try:
+            self._draft.stack.list_exports()
+        except ValueUnavailable as error:
+            raise Refusal("The value could be one that another stack exports", str(error)) from None
 
-    def _iter_inputs(self) -> Iterator[Identifier]:
-        source, evaluate = self._draft.source, self._draft.evaluator.evaluate
+    def _may_contain_export(self, text: str) -> bool:
+        if SETTING.fullmatch(text):
+            return False
+        literal_part = SECOND_VALUE.sub("", text)
+        return is_opaque(literal_part) or "Fn::ImportValue" in list_inputs(self._draft.source.document)
+
+    def _iter_locations(self) -> Iterator[Identifier]:
+        """Yield the account, the region, the stack's ARN and the region's availability zones."""
+        evaluate = self._draft.evaluator.evaluate
         for name in ("AWS::AccountId", "AWS::Region", "AWS::StackId"):
             yield Identifier(evaluate({"Ref": name}), {"Ref": name}, Origin.LOCATION)
-        for zone in (evaluate({"Ref": "AWS::Region"}) + letter for letter in "abcdef"):
-            yield Identifier(zone, {"Ref": "AWS::Region"}, Origin.LOCATION, is_distinctive=False)
-        second = _create_second_stack(self._draft)
-        used = [({"Ref": name}, None) for name in ("AWS::StackName", *source.parameters)]
-        for resource in (source.document.get("Globals") or {}, *source.resources.values()):
-            used += _iter_lookups(resource, resource.get("Condition"), source.parameters)
-        for expression, condition in used:
-            value, other = evaluate(expression), second.evaluate(expression)
+
+        region = evaluate({"Ref": "AWS::Region"})
+        for letter in "abcdef":
+            yield Identifier(region + letter, {"Ref": "AWS::Region"}, Origin.LOCATION, is_distinctive=False)
+
+    def _iter_inputs(self) -> Iterator[Identifier]:
+        """Yield the stack's name, and the parameters and lookups that differ in the second stack."""
+        source = self._draft.source
+        second_stack = create_second_stack(self._draft)
+        inputs = [({"Ref": name}, None) for name in ("AWS::StackName", *source.parameters)]
+        sam_globals = source.document.get("Globals") or {}
+        for declaration in (sam_globals, *source.resources.values()):
+            inputs += _iter_lookups(declaration, declaration.get("Condition"), source.parameters)
+
+        for expression, condition in inputs:
+            value = self._draft.evaluator.evaluate(expression)
+            second_value = second_stack.evaluate(expression)
             for text in iter_strings(value):
-                if not (text in iter_strings(other) or is_hidden(text) or _SETTING.fullmatch(text)):
-                    is_distinctive = text == value and _is_distinctive(text, expression, source.parameters)
-                    yield Identifier(
-                        text, expression, Origin.INPUT, is_distinctive, condition, False, str(other)
-                    )
+                if text in iter_strings(second_value) or is_hidden(text) or SETTING.fullmatch(text):
+                    continue
+                is_whole_value = text == value  # The expression for a list cannot replace one element.
+                yield Identifier(
+                    text,
+                    expression,
+                    Origin.INPUT,
+                    is_distinctive=is_whole_value and _is_distinctive(text, expression, source.parameters),
+                    condition=condition,
+                    second_value=str(second_value),
+                )
 
     @cached_property
     def _attributes(self) -> list[Identifier]:
-        found, used = list[Identifier](), list_inputs(self._draft.source.document)
+        """The attributes of the resources, and the exports. Reading them takes requests."""
+        found: list[Identifier] = []
+        file_inputs = list_inputs(self._draft.source.document)
         for record in self._records:
-            schema, prefix = get_schema(record.resource_type), f"{record.logical_id}."
-            names = [*record.attributes, *sorted(map(".".join, schema.read_only if schema else ()))]
-            own = [name.removeprefix(prefix) for name in used if name.startswith(prefix)]
-            found += self._iter_ids(record, [*own, *filter(IMMUTABLE_NAME.fullmatch, names)])
+            names = _list_attribute_names(record, file_inputs)
+            expressions = [{"Fn::GetAtt": [record.logical_id, name]} for name in names]
+            found += self._iter_ids(record, expressions, Origin.ATTRIBUTE)
+
         with suppress(ValueUnavailable):  # `_check_exports` refuses the values that depend on the exports.
-            # A new import could fail in another stack, so these ids are only recognized, and never written.
-            found += (
-                Identifier(text, {"Fn::ImportValue": name}, Origin.ATTRIBUTE, condition="Fn::ImportValue")
-                for name, text in self._draft.stack.list_exports().items()
-                if is_opaque(text)
-            )
+            for name, text in self._draft.stack.list_exports().items():
+                if is_opaque(text):
+                    # A new import could fail in another stack, so it is recognized, but never written.
+                    expression = {"Fn::ImportValue": name}
+                    found.append(Identifier(text, expression, Origin.ATTRIBUTE, condition=_UNKNOWN_CONDITION))
         return found
 
-    def _iter_ids(self, record: ResourceState, attributes: list[str]) -> Iterator[Identifier]:
-        """Yield attributes of a resource. The empty name stands for its `Ref`."""
-        name = record.logical_id
-        condition = self._draft.template.resources.get(name, {}).get("Condition")
-        values = [value for value in record.properties.values() if isinstance(value, str) and value]
-        names = [value for value in values if re.search(rf"(^|[:/|]){re.escape(value)}$", record.source_id)]
-        for attribute in attributes:
-            expression = {"Fn::GetAtt": [name, attribute]} if attribute else {"Ref": name}
+    def _iter_ids(
+        self, record: ResourceState, expressions: Iterable[Any], origin: Origin
+    ) -> Iterator[Identifier]:
+        """Yield the distinctive values of expressions that refer to one resource."""
+        condition = self._draft.template.resources.get(record.logical_id, {}).get("Condition")
+        declared_names = _list_declared_names(record)
+        for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
             if isinstance(text, str) and DISTINCTIVE.fullmatch(text) and not is_hidden(text):
-                origin = Origin.ATTRIBUTE if attribute else Origin.RESOURCE
-                yield Identifier(text, expression, origin, True, condition, any(n in text for n in names))
+                is_declared = any(name in text for name in declared_names)
+                yield Identifier(text, expression, origin, condition=condition, is_declared=is_declared)
 
 
 def list_inputs(expression: Any) -> list[str]:
@@ -185,11 +242,35 @@ def list_inputs(expression: Any) -> list[str]:
         if key in ("Ref", "Fn::GetAtt"):
             names.append(".".join(iter_strings(argument)))
         elif key == "Fn::Sub":
-            text, local = argument if isinstance(argument, list) else (argument, ())
-            names += (name for name in list_variables(str(text)) if name not in local)
+            names += _list_sub_inputs(argument)
         elif key in ("Fn::If", "Fn::FindInMap", "Fn::ImportValue", "Fn::GetStackOutput", "Fn::GetAZs"):
             names.append(key)
     return list(dict.fromkeys(names))
+
+
+def _list_sub_inputs(argument: Any) -> list[str]:
+    """Return the variables that an `Fn::Sub` uses, but does not define itself."""
+    if not isinstance(argument, list):
+        return list_variables(str(argument))
+    text, local_variables = argument
+    return [name for name in list_variables(str(text)) if name not in local_variables]
+
+
+def _list_attribute_names(record: ResourceState, file_inputs: list[str]) -> list[str]:
+    """Return the attributes of a resource that the file uses, followed by those that never change."""
+    prefix = f"{record.logical_id}."
+    used = [name.removeprefix(prefix) for name in file_inputs if name.startswith(prefix)]
+
+    available = list(record.attributes)
+    if schema := get_schema(record.resource_type):
+        available += sorted(".".join(path) for path in schema.read_only)
+    return used + [name for name in available if IMMUTABLE_NAME.fullmatch(name)]
+
+
+def _list_declared_names(record: ResourceState) -> list[str]:
+    """Return the declared values that the resource's id ends with, such as a queue's `QueueName`."""
+    values = [value for value in record.properties.values() if isinstance(value, str) and value]
+    return [value for value in values if re.search(rf"(^|[:/|]){re.escape(value)}$", record.source_id)]
 
 
 def _is_distinctive(text: str, expression: Any, parameters: Mapping[str, Any]) -> bool:
@@ -204,38 +285,61 @@ def _iter_lookups(node: Any, condition: str | None, parameters: Container[str]) 
     match node:
         case {"Fn::ImportValue": _} | {"Fn::FindInMap": _} | {"Fn::Select": _}:
             yield node, condition
-        case {"Fn::Sub": str(text)} if all(n in parameters or "::" in n for n in list_variables(text)):
+        case {"Fn::Sub": str(text)} if _uses_only_parameters(text, parameters):
             yield node, None
         case {"Fn::If": branches}:
-            yield from _iter_lookups(branches, "Fn::If", parameters)
-        case Mapping() | list():
-            for child in node.values() if isinstance(node, Mapping) else node:
+            yield from _iter_lookups(branches, _UNKNOWN_CONDITION, parameters)
+        case Mapping():
+            yield from _iter_lookups(list(node.values()), condition, parameters)
+        case list():
+            for child in node:
                 yield from _iter_lookups(child, condition, parameters)
 
 
-def _create_second_stack(draft: Draft) -> Evaluator:
+def _uses_only_parameters(text: str, parameters: Container[str]) -> bool:
+    """Return whether each variable of an `Fn::Sub` is a parameter, or a pseudo parameter."""
+    return all(name in parameters or "::" in name for name in list_variables(text))
+
+
+def create_second_stack(draft: Draft) -> Evaluator:
     """Return an evaluator of the file with another name, account, region, ids, imports and parameters.
 
     Its conditions have this stack's results, because the edit is in the branches that this stack takes.
     """
-    first, parameters = draft.stack.inputs, {}
-    for name, item in draft.source.parameters.items():
-        texts = list(iter_strings(draft.evaluator.parameters[name]))
-        other = min(iter_strings(item.get("AllowedValues")), key=texts.count, default=f"Second{name}")
-        parameters[name] = ",".join(text if _SETTING.fullmatch(text) else other for text in texts)
-    region = "eu-west-1" if first.pseudo_parameters["AWS::Region"] != "eu-west-1" else "us-east-1"
+    region = "eu-west-1"
+    if draft.stack.inputs.pseudo_parameters["AWS::Region"] == region:
+        region = "us-east-1"
     stack_id = f"arn:aws:cloudformation:{region}:999999999999:stack/SecondStack/id"
-    inputs = replace(first, stack_id=stack_id, parameters=parameters, resolved_parameters=parameters)
+    parameters = {name: _invent_parameter_value(draft, name) for name in draft.source.parameters}
+    inputs = replace(
+        draft.stack.inputs, stack_id=stack_id, parameters=parameters, resolved_parameters=parameters
+    )
+
     conditions = {name: draft.evaluator.evaluate_condition(name) is True for name in draft.source.conditions}
     template = replace(draft.source, conditions=conditions)
     return Evaluator(template, inputs, _invent_id, _invent_id)
+
+
+def _invent_parameter_value(draft: Draft, name: str) -> str:
+    """Return another value for a parameter. A list keeps its length, and a setting such as `30` stays."""
+    current = list(iter_strings(draft.evaluator.parameters[name]))
+    allowed = iter_strings(draft.source.parameters[name].get("AllowedValues"))
+    least_used = min(allowed, key=current.count, default=f"Second{name}")
+
+    elements = []
+    for text in current:
+        if SETTING.fullmatch(text):
+            elements.append(text)
+        else:
+            elements.append(least_used)
+    return ",".join(elements)
 
 
 def _invent_id(*names: str) -> str:
     return f"Second{abs(hash(names))}"
 
 
-def _list_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
+def count_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
     """Count the strings in a resource's properties, and keys such as `kubernetes.io/cluster/shop`."""
     values = stack.evaluate(stack.template.resources[logical_id].get("Properties"))
     keys = (key for key, _ in iter_fields(values) if not key.isalnum())
@@ -245,4 +349,6 @@ def _list_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
 def _decode_script(text: str) -> str:
     """Return the script that a Base64 text such as `UserData` encodes, or else the text itself."""
     script = decode_base64_text(text)
-    return script if _SCRIPT.search(script) else text
+    if _SCRIPT.search(script):
+        return script
+    return text

@@ -1,15 +1,19 @@
 """Patch a template so that it declares live values.
 
-For each group of findings, `values.py` computes the new properties, `expressions.py` finds the places that
-supply them, and `text.py` changes the text. The result is resolved again, and used only if it passes the
-checks of this module.
+Suppose that the file has `DelaySeconds: !If [IsProd, 1, 0]`, and the production queue's live value is 9.
+
+1. `values.py` computes the "target", which is all properties that the queue must have: `{DelaySeconds: 9}`.
+2. `expressions.py` finds the place that supplies the value, which is the first branch.
+3. `text.py` changes that `1` to `9`.
+4. The patched file is resolved again. It is used only if it declares the live value, and changes nothing
+   else. The checks that need the scan are here, and the others are in `checks.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.elements import get_element, get_property, iter_differing_elements, unwrap_pair
 from driftwarden.compare.type_rules import get_type_rules
@@ -17,7 +21,7 @@ from driftwarden.compare.validation import list_template_violations
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind
 from driftwarden.core.property_paths import get_value, is_within, iter_leaves, overlaps
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.keep.adoption import AdoptionChecker
@@ -52,6 +56,22 @@ _INDEX_NOTE: Final = (
 )
 
 
+_DERIVED_BY_SAM: Final = {"Tags": "Tags", "TracingConfig": "ManagedPolicyArns"}
+"""For a property of a resource, the one that SAM changes in the resources around it, such as its role."""
+
+
+class PropertyLocation(NamedTuple):
+    """A path in the properties of one resource."""
+
+    logical_id: str
+    path: Path
+
+    @property
+    def template_path(self) -> Path:
+        """The path from the root of the template."""
+        return ("Resources", self.logical_id, "Properties", *self.path)
+
+
 class Patcher:
     """Builds the patch of one file. Contains secrets.
 
@@ -66,10 +86,14 @@ class Patcher:
     """
 
     def __init__(self, draft: Draft, scanner: ResourceScanner, refused: dict[Candidate, Refusal]) -> None:
-        self.draft = self._original = draft
+        self.draft = draft
+        self._original = draft
         self.notes: list[str] = []
-        self._scanner, self._records = scanner, scanner.state.records
-        unchanged = {name: ResourceChange(action=Action.NONE, record=r) for name, r in self._records.items()}
+        self._scanner = scanner
+        self._records = scanner.state.records
+        unchanged = {
+            name: ResourceChange(action=Action.NONE, record=record) for name, record in self._records.items()
+        }
         self._adoption = AdoptionChecker(scanner, unchanged, lambda _key: None)
         self._identifiers = StackIdentifiers(draft, self._records)
         self._refused = refused
@@ -81,7 +105,7 @@ class Patcher:
         if self._declares(item, record):
             return True
         self._check_deployed(record.logical_id, item.difference.path)
-        _check_direct(record, item)
+        check_directly_declared(record, item)
         check_variables(item, self._identifiers.remove)
         return False
 
@@ -89,17 +113,21 @@ class Patcher:
         """Return whether a kept value depends on a new parameter value."""
         if not self.draft.parameters:
             return False
-        record, path = self._records[item.finding.logical_id], item.difference.path
-        drafts = (self.draft, Draft(self.draft.text, {}, self.draft.stack))
-        new, old = (get_element(record.resource_type, d.resolve(record).properties, path) for d in drafts)
+        record = self._records[item.finding.logical_id]
+        path = item.difference.path
+
+        without_parameters = Draft(self.draft.text, {}, self.draft.stack)
+        new = get_element(record.resource_type, self.draft.resolve(record).properties, path)
+        old = get_element(record.resource_type, without_parameters.resolve(record).properties, path)
         return bool(new != old)
 
     def _check_deployed(self, logical_id: str, path: Path) -> None:
+        """Refuse to overwrite a change that the user has made in the file, but not deployed."""
         deployed = self._records[logical_id]
-        old, new = (
-            normalize(get_element(deployed.resource_type, record.properties, path))
-            for record in (deployed, self._original.resolve(deployed))
-        )
+        in_file = self._original.resolve(deployed)
+        old = normalize(get_element(deployed.resource_type, deployed.properties, path))
+        new = normalize(get_element(deployed.resource_type, in_file.properties, path))
+
         changes = DeclarationComparer(compares_text=True, original_texts=new).iter_changes(old, new)
         if any(is_certain for _, is_certain in changes):
             raise Refusal(
@@ -110,102 +138,162 @@ class Patcher:
         """Add the findings to `draft`, or else to `refused`."""
         self._pending = list(items)
         for group in group_by(items, lambda item: item.finding.logical_id).values():
-            dependent = [item for item in group if not item.is_independent]
-            for other in list(self._refused):
-                if other.is_selected and not other.is_independent and other.result is group[0].result:
-                    self._refuse(dependent, _build_waiting_refusal(other))
-            if len(group) == len(dependent) or len(group) == 1 or self._try(group):
-                for part in (dependent, *([item] for item in group if item.is_independent)):
-                    if refusal := self._try(part):
-                        self._refuse(part, refusal)
+            self._keep_resource(group)
+
+    def _keep_resource(self, items: Sequence[Candidate]) -> None:
+        """Keep the findings of one resource.
+
+        An independent finding, such as a tag, can be kept alone. The others may be valid only in
+        combination, so they are kept or refused together.
+        """
+        independent = [item for item in items if item.is_independent]
+        dependent = [item for item in items if not item.is_independent]
+        for other in list(self._refused):
+            if other.is_selected and not other.is_independent and other.result is items[0].result:
+                self._refuse(dependent, _build_dependency_refusal(other))
+
+        # Try one patch for everything first, and then one for each part.
+        has_several_parts = bool(independent) and len(items) > 1
+        if has_several_parts and self._try_keep(items) is None:
+            return
+        parts = [dependent] + [[item] for item in independent]
+        for part in parts:
+            if refusal := self._try_keep(part):
+                self._refuse(part, refusal)
 
     def _refuse(self, items: Sequence[Candidate], refusal: Refusal) -> None:
         self._refused.update({item: refusal for item in items if item in self._pending})
         self._pending = [item for item in self._pending if item not in items]
 
-    def _try(self, items: Sequence[Candidate]) -> Refusal | None:
-        """Keep all of the pending findings, or none."""
+    def _try_keep(self, items: Sequence[Candidate]) -> Refusal | None:
+        """Keep all of the findings that are still pending and return None, or keep none and return why."""
         items = [item for item in items if item in self._pending]
+        if not items:
+            return None
+
         try:
-            if items:
-                self._patch(items)
+            self._patch(items)
         except TemplateError:
             return Refusal("No edit was found that declares this value and leaves the template valid")
         except Refusal as refusal:
             # A shared parameter, mapping entry or anchor can change if all of its values were edited alike.
-            others = [item for item in self._pending if item not in items]
-            partners = [item for item in others if overlaps(_locate(item), refusal.side_effects)]
-            partners += [
-                item
-                for item in others
-                if item not in partners and not item.is_independent
-                if any(item.result is other.result and not other.is_independent for other in partners)
-            ]
-            return refusal if not partners or self._try([*items, *partners]) else None
+            affected = self._list_affected(items, refusal.side_effects)
+            if affected and self._try_keep([*items, *affected]) is None:
+                return None
+            return refusal
+
         self._pending = [item for item in self._pending if item not in items]
         return None
 
-    def _patch(self, items: Sequence[Candidate]) -> None:
-        draft, notes, targets = self.draft, list[str](), {}
-        groups = group_by(items, lambda item: item.finding.logical_id)
-        for name, group in groups.items():
-            record = draft.resolve(self._records[name])
-            planner = ValuePlanner(record, group[0].result.live or {}, self._scanner.context)
-            targets[name] = planner.plan([item.difference for item in group])
-            editor = self._edit(draft, record, targets[name])
-            if editor.parameters and self._scanner.state.ref.root != self._scanner.state.ref:
-                reason = f"The parent stack passes the parameter {', '.join(editor.parameters)}"
-                raise Refusal(reason, "Change it in the parent's template")
-            patched = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
-            _check_anchors(draft, patched, editor.edits)
-            draft = patched
-            notes += editor.notes
-        edited = []
-        for name, group in groups.items():
-            before, after = (version.resolve(self._records[name]) for version in (self.draft, draft))
-            self._check_scope(before, targets[name], group)
-            notes += _check_update(before, targets[name], self._scanner)
-            self._check_values(after, targets[name], group)
-            _check_schema(before, after)
-            changed = iter_differing_elements(before.resource_type, before.properties, targets[name])
-            edited += [("Resources", name, "Properties", *path) for path in changed]
-        self._check_inherited_references(draft, edited)
-        self._identifiers.check_second_stack(self.draft, draft)
-        self.notes += [*notes, *self._check_other_values(draft, edited)]
-        self.draft = draft
+    def _list_affected(self, items: Sequence[Candidate], side_effects: Sequence[Path]) -> list[Candidate]:
+        """Return the other pending findings at the side effects, and those that must be kept with them."""
+        others = [item for item in self._pending if item not in items]
+        affected = [item for item in others if overlaps(item.template_path, side_effects)]
+        dependent = [item for item in affected if not item.is_independent]
+        for item in others:
+            if item in affected or item.is_independent:
+                continue
+            if any(item.result is other.result for other in dependent):
+                affected.append(item)
+        return affected
 
-    def _edit(self, draft: Draft, record: ResourceState, target: Properties) -> ExpressionEditor:
-        name, old = record.logical_id, record.properties
-        editor = ExpressionEditor(draft, ReferenceBuilder(draft, self._identifiers, name).build)
-        path: Path = ("Resources", name, "Properties")
-        if is_sam(draft.source, name):
-            source = SamSource(draft.source, name, record.resource_type, draft.evaluator.evaluate)
-            path, old, target = source.path, source.own, source.convert(old, target)
-        expression = get_value(draft.source.document, path)
-        editor.change(path, expression, old, ABSENT if old and not target else target)
+    def _patch(self, items: Sequence[Candidate]) -> None:
+        """Replace `draft` with one that declares the findings. If an error is raised, nothing has changed."""
+        groups = group_by(items, lambda item: item.finding.logical_id)
+        patched = self.draft
+        notes: list[str] = []
+
+        # 1. Edit each resource.
+        targets = {}
+        for logical_id, group in groups.items():
+            record = patched.resolve(self._records[logical_id])
+            planner = ValuePlanner(record, group[0].result.live or {}, self._scanner.context)
+            targets[logical_id] = planner.plan([item.difference for item in group])
+            editor = self._collect_edits(patched, record, targets[logical_id])
+            patched = self._apply_edits(patched, editor)
+            notes += editor.notes
+
+        # 2. Check each resource. One edit can affect several, so this needs all edits.
+        edited = []
+        for logical_id, group in groups.items():
+            target = targets[logical_id]
+            before = self.draft.resolve(self._records[logical_id])
+            after = patched.resolve(self._records[logical_id])
+            self._check_scope(before, target, group)
+            notes += check_update(before, target, self._scanner.state.ref.source)
+            self._check_values(after, target, group)
+            check_schema(before, after)
+            for path in iter_differing_elements(before.resource_type, before.properties, target):
+                edited.append(PropertyLocation(logical_id, path))
+
+        # 3. Check the rest of the file, and its other stacks.
+        self._check_inherited_references(patched, edited)
+        self._identifiers.check_second_stack(self.draft, patched)
+        notes += check_side_effects(self.draft, patched, edited)
+
+        self.notes += notes
+        self.draft = patched
+
+    def _collect_edits(self, draft: Draft, record: ResourceState, target: Properties) -> ExpressionEditor:
+        """Return an editor with the edits that give a resource the target properties."""
+        logical_id = record.logical_id
+        path: Path = ("Resources", logical_id, "Properties")
+        old = record.properties
+        new: Any = target
+        if is_sam(draft.source, logical_id):
+            source = SamSource(draft.source, logical_id, record.resource_type, draft.evaluator.evaluate)
+            path = source.path
+            old = source.own
+            new = source.convert(record.properties, target)
+        if old and not new:
+            new = ABSENT  # The key `Properties` is removed with the last property.
+
+        references = ReferenceBuilder(draft, self._identifiers, logical_id)
+        editor = ExpressionEditor(draft, references.build)
+        editor.change(path, get_value(draft.source.document, path), old, new)
         return editor
 
-    def _check_inherited_references(self, draft: Draft, edited: Sequence[Path]) -> None:
-        """A new property of a SAM resource overrides `Globals`, which can have a reference for it."""
-        for path in (path for path in edited if is_sam(draft.source, str(path[1]))):
-            name = str(path[1])
-            resources = (version.template.resources[name] for version in (self.draft, draft))
-            old, new = (unwrap_pair(get_element(r["Type"], r.get("Properties"), path[3:])) for r in resources)
+    def _apply_edits(self, draft: Draft, editor: ExpressionEditor) -> Draft:
+        ref = self._scanner.state.ref
+        is_nested = ref.root != ref
+        if editor.parameters and is_nested:
+            reason = f"The parent stack passes the parameter {', '.join(editor.parameters)}"
+            raise Refusal(reason, "Change it in the parent's template")
+
+        patched = Draft(editor.apply(draft.text), {**draft.parameters, **editor.parameters}, draft.stack)
+        check_anchors(draft, patched, editor.edits)
+        return patched
+
+    def _check_inherited_references(self, patched: Draft, edited: Sequence[PropertyLocation]) -> None:
+        """Refuse a literal in a SAM resource that overrides a reference in `Globals`."""
+        for location in edited:
+            if not is_sam(patched.source, location.logical_id):
+                continue
+            old = _get_expression(self.draft, location)
+            new = _get_expression(patched, location)
             if is_function(old) and new is not ABSENT:
-                ReferenceBuilder(self.draft, self._identifiers, name).check(new, old)
+                ReferenceBuilder(self.draft, self._identifiers, location.logical_id).check(new, old)
 
     def _check_scope(self, record: ResourceState, target: Properties, items: Sequence[Candidate]) -> None:
-        """A whole block or a dependent field must not bring in what was refused, or undo a change."""
-        kind, result = record.resource_type, items[0].result
-        for other in (item for item in self._refused if item.result is result and item.difference.path):
-            old, new = (
-                get_element(kind, side, other.difference.path) for side in (record.properties, target)
-            )
-            if old != new:
-                raise _build_waiting_refusal(other)
+        """Check all that the target changes, which can include a whole block or a dependent field.
+
+        It must not contain a refused finding or a secret, or overwrite an undeployed change.
+        """
+        resource_type = record.resource_type
+        result = items[0].result
+        for refused in self._refused:
+            path = refused.difference.path
+            if refused.result is not result or not path:
+                continue
+            if get_element(resource_type, record.properties, path) != get_element(
+                resource_type, target, path
+            ):
+                raise _build_dependency_refusal(refused)
+
         baseline = result.resolved_baseline or ResolvedBaseline(values={})
-        for path in iter_differing_elements(kind, record.properties, target):
-            if has_masked(mask_value(path, get_element(kind, target, path), baseline, record)):
+        for path in iter_differing_elements(resource_type, record.properties, target):
+            value = get_element(resource_type, target, path)
+            if has_masked(mask_value(path, value, baseline, record)):
                 raise build_secret_refusal()
             self._check_deployed(record.logical_id, path)
 
@@ -215,120 +303,171 @@ class Patcher:
         if wrong := list(iter_differing_elements(record.resource_type, resolved, normalize(target))):
             paths = [("Resources", record.logical_id, "Properties", *path) for path in wrong]
             if not any(overlaps(item.difference.path, wrong) for item in items):
-                raise _build_sharing_refusal(paths)
-            raise Refusal(f"No edit of the file gives {_format_paths(paths)} exactly the live value")
+                raise build_sharing_refusal(paths)
+            raise Refusal(f"No edit of the file gives {format_template_paths(paths)} exactly the live value")
+
         # A stack event supplies unknown values only for a list that has not changed.
         filled = replace(record, properties=fill_unknowns(record.properties, target))
         for item in items:
             if not self._declares(item, filled):
                 raise Refusal(f"A scan would still report {format_path(item.finding.path)} after the patch")
+
         live = items[0].result.live or {}
         known = self._adoption.list_differences(self.draft.resolve(record), live)
-        if added := [
-            path for path in self._adoption.list_differences(filled, live) if not overlaps(path, known)
-        ]:
-            raise Refusal(f"The patch would make {added[0][0]} differ from AWS in another way")
+        for path in self._adoption.list_differences(filled, live):
+            if not overlaps(path, known):
+                raise Refusal(f"The patch would make {path[0]} differ from AWS in another way")
 
     def _declares(self, item: Candidate, record: ResourceState) -> bool:
-        result, difference = item.result, item.difference
+        result = item.result
+        difference = item.difference
         if get_element(record.resource_type, record.properties, difference.path) is not ABSENT:
             return self._adoption.is_declared(result, difference, record)
-        # No comparison can confirm a removal if it does not report the property as an undeclared value.
+
+        # The file omits the property. If that is the way to declare the live value, it is enough that a scan
+        # reports nothing. `is_declared` also needs the scan to report the old value, which it may not do.
         planned = ValuePlanner(record, result.live or {}, self._scanner.context).plan([difference])
         if get_element(record.resource_type, planned, difference.path) is ABSENT:
             return not self._adoption.differs(record, result.live or {}, difference)
         return self._adoption.is_declared(result, difference, record)
 
-    def _check_other_values(self, draft: Draft, edited: Sequence[Path]) -> Iterator[str]:
-        """Refuse if anything else changes, except for what SAM derives from `Tags` and `Tracing`."""
-        changed = [path for path in self.draft.list_changes(draft) if not overlaps(path, edited)]
-        generated = [name for name in draft.template.resources if name not in draft.source.resources]
-        added = [name for name in generated if name not in self.draft.template.resources]
-        for _, owner, *_ in edited:
-            if any(name.startswith(f"{owner}Version") for name in added):
-                reason = f"{owner} has AutoPublishAlias, so a deploy would move its alias to a new version"
-                raise Refusal(reason, "If the alias should get this value too, edit the file by hand")
-        derived = [
-            ("Resources", name, "Properties", effect)
-            for name in generated
-            for cause, effect in (("Tags", "Tags"), ("TracingConfig", "ManagedPolicyArns"))
-            if any(path[3] == cause and name != path[1] and name.startswith(str(path[1])) for path in edited)
-        ]
-        if others := [path for path in changed if not is_within(path, derived)]:
-            raise _build_sharing_refusal(others)
-        if changed:
-            yield f"SAM also updates {_format_paths(changed)}."
 
-
-def _check_direct(record: ResourceState, item: Candidate) -> None:
+def check_directly_declared(record: ResourceState, item: Candidate) -> None:
     """Refuse a property whose value comes from AWS or from another property, such as a document in S3."""
-    name, spec = str(item.difference.path[0]), get_declaration(record.resource_type)
-    rules, prop = get_type_rules(record.resource_type), get_property(record.resource_type, (name,))
-    if (
-        prop.declaration.element_key
-        and name not in record.properties
-        and prop.get_default(resource={}) not in (ABSENT, [])
-    ):
+    name = str(item.difference.path[0])
+    is_declared = name in record.properties
+    prop = get_property(record.resource_type, (name,))
+    if prop.declaration.element_key and not is_declared and prop.get_default(resource={}) not in (ABSENT, []):
         # For example, the reader omits a security group's default outbound rule while no rule is declared.
         raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
+
+    rules = get_type_rules(record.resource_type)
     sources = [rules.alternates.get(name), rules.substitutions.get(name)]
-    for expansion in spec.expansions if spec and name not in record.properties else ():
-        sources += expansion.sources if name in expansion.targets else ()
-    if source := next((other for other in sources if other and record.properties.get(other)), None):
-        raise Refusal(f"The file defines the value through {source}", "Edit that property or its document")
+    spec = get_declaration(record.resource_type)
+    if spec and not is_declared:
+        for expansion in spec.expansions:
+            if name in expansion.targets:
+                sources += expansion.sources
+
+    for source in sources:
+        if source and record.properties.get(source):
+            raise Refusal(
+                f"The file defines the value through {source}", "Edit that property or its document"
+            )
 
 
-def _check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
-    """Refuse if an anchor also changes what only other stacks read, such as another mapping entry."""
-    # Adding or removing an element moves the others.
-    shifts = [edit for edit in edits if edit.mode == "insert" or edit.value is ABSENT]
-    edited = [e.path[:-1] if e in shifts and isinstance(e.path[-1], int) else e.path for e in edits]
-    old, new = ({*iter_leaves(draft.source.document)} for draft in (before, after))
-    changed = sorted({path for path, _ in old ^ new if not overlaps(path, edited)}, key=str)
-    if others := [path for path in changed if path[0] in _SHARED_SECTIONS or "Fn::If" in path]:
-        raise _build_sharing_refusal(others)
+def check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
+    """Refuse if a YAML anchor also changes what only other stacks read, such as another mapping entry."""
+    edited = []
+    for edit in edits:
+        adds_or_removes = edit.mode == "insert" or edit.value is ABSENT
+        if adds_or_removes and isinstance(edit.path[-1], int):
+            edited.append(edit.path[:-1])  # The other elements of the list move.
+        else:
+            edited.append(edit.path)
+
+    changed = _list_changed_leaves(before.source.document, after.source.document)
+    side_effects = [path for path in changed if not overlaps(path, edited)]
+    if shared := [path for path in side_effects if path[0] in _SHARED_SECTIONS or "Fn::If" in path]:
+        raise build_sharing_refusal(shared)
 
 
-def _check_update(record: ResourceState, target: Properties, scanner: ResourceScanner) -> Iterator[str]:
-    """Refuse a replacement, and yield the warnings about the update."""
-    old, new = ({*iter_leaves(normalize(side))} for side in (record.properties, target))
-    name, paths = record.logical_id, [path for path, _ in old ^ new]
-    if requires_replacement(record.resource_type, paths, scanner.state.ref.source):
+def check_update(record: ResourceState, target: Properties, source: SourceKind) -> list[str]:
+    """Refuse a replacement, and return the warnings about the update."""
+    paths = _list_changed_leaves(normalize(record.properties), normalize(target))
+    if requires_replacement(record.resource_type, paths, source):
         raise build_replacement_refusal()
+
+    name = record.logical_id
+    notes = []
     if allows_replacement(record.resource_type, paths):
-        yield f"Some changes of this property replace {name}. Review a change set before you deploy."
+        notes.append(f"Some changes of this property replace {name}. Review a change set before you deploy.")
     if any(path[0] == "GlobalSecondaryIndexes" and path[-1] == "IndexName" for path in paths):
-        yield _INDEX_NOTE.format(name=name)
+        notes.append(_INDEX_NOTE.format(name=name))
+    return notes
 
 
-def _check_schema(before: ResourceState, after: ResourceState) -> None:
-    if schema := get_schema(before.resource_type):
-        old, new = (list_template_violations(schema, record.properties) for record in (before, after))
-        if added := [problem for problem in new if new.count(problem) > old.count(problem)]:
-            raise Refusal(f"The patch would violate the registry schema: {added[0]}")
+def check_schema(before: ResourceState, after: ResourceState) -> None:
+    """Refuse a violation of the registry schema, unless the resource had it before."""
+    schema = get_schema(before.resource_type)
+    if schema is None:
+        return
+    old = list_template_violations(schema, before.properties)
+    new = list_template_violations(schema, after.properties)
+    for violation in new:
+        if new.count(violation) > old.count(violation):
+            raise Refusal(f"The patch would violate the registry schema: {violation}")
 
 
-def _locate(item: Candidate) -> Path:
-    return ("Resources", item.finding.logical_id, "Properties", *item.difference.path)
+def check_side_effects(before: Draft, after: Draft, edited: Sequence[PropertyLocation]) -> list[str]:
+    """Refuse if anything but `edited` changes. What SAM derives from those only gets a note."""
+    edited_paths = [location.template_path for location in edited]
+    side_effects = [path for path in before.list_changes(after) if not overlaps(path, edited_paths)]
+
+    generated = [name for name in after.template.resources if name not in after.source.resources]
+    added = [name for name in generated if name not in before.template.resources]
+    for location in edited:
+        owner = location.logical_id
+        if any(name.startswith(f"{owner}Version") for name in added):
+            reason = f"{owner} has AutoPublishAlias, so a deploy would move its alias to a new version"
+            raise Refusal(reason, "If the alias should get this value too, edit the file by hand")
+
+    derived = _list_derived_paths(edited, generated)
+    if unexpected := [path for path in side_effects if not is_within(path, derived)]:
+        raise build_sharing_refusal(unexpected)
+    if side_effects:
+        return [f"SAM also updates {format_template_paths(side_effects)}."]
+    return []
 
 
-def _format_paths(paths: Sequence[Path]) -> str:
-    names = (
-        f"{path[1]}:{format_path(path[3:])}"
-        if path[2:3] == ("Properties",)
-        else format_path(path[:3] if path[0] == "Mappings" else path[:2])
-        for path in paths
-    )
+def _list_derived_paths(edited: Sequence[PropertyLocation], generated: Sequence[str]) -> list[Path]:
+    """Return the properties of the generated resources that SAM derives from the edited ones."""
+    paths: list[Path] = []
+    for location in edited:
+        derived_property = _DERIVED_BY_SAM.get(str(location.path[0]))
+        if derived_property is None:
+            continue
+        for name in generated:
+            if name != location.logical_id and name.startswith(location.logical_id):
+                paths.append(("Resources", name, "Properties", derived_property))
+    return paths
+
+
+def _list_changed_leaves(old: Any, new: Any) -> list[Path]:
+    on_one_side = set(iter_leaves(old)) ^ set(iter_leaves(new))
+    return sorted({path for path, _ in on_one_side}, key=str)
+
+
+def format_template_paths(paths: Sequence[Path]) -> str:
+    """Name places in a template, such as `Queue:DelaySeconds`, `Mappings.Stages.test` and `Outputs.Url`."""
+    names = []
+    for path in paths:
+        match path:
+            case (_, logical_id, "Properties", *property_path):
+                names.append(f"{logical_id}:{format_path(tuple(property_path))}")
+            case ("Mappings", *_):
+                names.append(format_path(path[:3]))
+            case _:
+                names.append(format_path(path[:2]))
     return join_names(list(dict.fromkeys(names)), _MAX_NAMES)
 
 
-def _build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
-    reason = f"The parameter, mapping entry, anchor or SAM property also supplies {_format_paths(paths)}"
+def _get_expression(draft: Draft, location: PropertyLocation) -> Any:
+    """Return the unresolved value of a property after the SAM transform."""
+    resource = draft.template.resources[location.logical_id]
+    return unwrap_pair(get_element(resource["Type"], resource.get("Properties"), location.path))
+
+
+def build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
+    """Return the refusal of a patch that would also change the values at `paths`."""
+    reason = (
+        f"The parameter, mapping entry, anchor or SAM property also supplies {format_template_paths(paths)}"
+    )
     return Refusal(
         reason, "Give this resource a value of its own, or make the same edit to the others", paths
     )
 
 
-def _build_waiting_refusal(other: Candidate) -> Refusal:
+def _build_dependency_refusal(other: Candidate) -> Refusal:
     reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
     return Refusal(reason, "Keep or revert that finding first, or select an independent one with --only")

@@ -1,4 +1,10 @@
-"""Write a new value with references, and refuse one that would replace a reference with a literal."""
+"""Write a new value with references, and refuse one that would replace a reference with a literal.
+
+AWS returns literals, which are right for only one stack of the file. For example, the live value
+`arn:aws:s3:::shop-files-1a2b3c/*` is written as `!Sub "${Files.Arn}/*"`. `identifiers.py` finds such parts.
+
+Throughout this module, `replaced` is the expression that the file has now, or None for a new property.
+"""
 
 from __future__ import annotations
 
@@ -28,86 +34,108 @@ class ReferenceBuilder:
     """Builds expressions for the properties of the resource `logical_id`."""
 
     def __init__(self, draft: Draft, identifiers: StackIdentifiers, logical_id: str) -> None:
-        self._draft, self._identifiers = draft, identifiers
-        self._resources = resources = draft.template.resources
-        self._conditions = (None, resources[logical_id].get("Condition"))
+        self._draft = draft
+        self._identifiers = identifiers
+        self._resources = draft.template.resources
+        self._condition = self._resources[logical_id].get("Condition")
+
         # SAM hashes the logical ids of most resources that it generates.
-        hashed = {name for name in resources.keys() - draft.source.resources if not name.endswith("Role")}
-        self._unusable = hashed | _list_dependents(draft, logical_id)
+        generated = self._resources.keys() - draft.source.resources
+        hashed = {name for name in generated if not name.endswith("Role")}
+        self._unusable_resources = hashed | _list_dependents(draft, logical_id)
 
     def build(self, value: Any, replaced: Any = None) -> Any:
         """Return an expression for a JSON value. Raises Refusal if it loses a reference of `replaced`."""
-        written = map_leaves(value, lambda v: self._build_text(v, replaced) if isinstance(v, str) else v)
+
+        def build_leaf(leaf: Any) -> Any:
+            if isinstance(leaf, str):
+                return self._build_text(leaf, replaced)
+            return leaf
+
+        written = map_leaves(value, build_leaf)
         self.check(written, replaced)
         return written
 
     def check(self, written: Any, replaced: Any) -> None:
         """Raise Refusal if the expression `written` has a literal for a reference of `replaced`."""
-        before, after = self._list_sources(replaced), self._list_sources(written)
-        # `${Old}/*` may become `${New}/*`, but `!Ref Task` not a fixed revision of the family `${Cluster}`.
-        is_reference = is_function(written) and "Fn::Sub" not in written
-        if not is_reference and Counter(before.values()) - Counter(after.values()):
-            raise self._build_refusal(*next(item for item in before.items() if item[0] not in after))
+        is_plain_reference = is_function(written) and "Fn::Sub" not in written
+        if is_plain_reference:
+            return
+
+        # Each source needs a successor of its kind. `${OldBucket}/*` may become `${NewBucket}/*`, but
+        # `!Ref Task` may not become `${Cluster}:7`, which is a fixed revision of the task definition.
+        before = self._list_sources(replaced)
+        after = self._list_sources(written)
+        lost_kinds = Counter(before.values()) - Counter(after.values())
+        if lost_kinds:
+            lost_source = next(source for source in before if source not in after)
+            raise self._build_refusal(lost_source, before[lost_source])
 
     def _build_text(self, text: str, replaced: Any) -> Any:
-        found = self._choose(text, replaced) | {item.text: item for item in self._iter_parts(replaced)}
-        if text in found and found[text].expression:
-            return found[text].expression
-        variables: dict[str, Any] = {}
+        """Return a reference for an identifier, an `Fn::Sub` for a text that has some, or else the text."""
+        identifiers = self._choose_identifiers(text, replaced)
+        for identifier in self._iter_parts(replaced):
+            identifiers[identifier.text] = identifier
+        if text in identifiers and identifiers[text].expression:
+            return identifiers[text].expression
 
-        def substitute(match: re.Match[str]) -> str:
-            match found[match[0]].expression if match[0] in found else None:
-                case None:
-                    return match[0]
-                case {"Fn::Sub": str(part)}:
-                    return part
-                case {"Ref": name} | {"Fn::GetAtt": name}:
-                    return f"${{{'.'.join(iter_strings(name))}}}"
-                case expression:
-                    variables[name := f"Value{len(variables) + 1}"] = expression
-                    return f"${{{name}}}"
-
-        patterns = [found[part].pattern for part in sorted(found, key=len, reverse=True)]
         escaped = text.replace("${", "${!")
-        if (result := re.sub("|".join([*patterns, AWS_TERMS.pattern]), substitute, escaped)) == escaped:
+        substituted, variables = _insert_variables(escaped, identifiers)
+        if substituted == escaped:
             return text
-        if any(map(is_opaque, _GENERATED_NAME.findall(result))):
+        if any(is_opaque(suffix) for suffix in _GENERATED_NAME.findall(substituted)):
             raise Refusal(
                 "The value has a name that CloudFormation generated for a resource outside this file"
             )
-        partition = self._draft.stack.inputs.pseudo_parameters["AWS::Partition"]
-        result = result.replace(f"arn:{partition}:", "arn:${AWS::Partition}:")
-        return {"Fn::Sub": [result, variables] if variables else result}
 
-    def _choose(self, text: str, replaced: Any) -> dict[str, Identifier]:
-        """Return the identifiers by text. One without an expression stays, so the second stack reveals it."""
+        partition = self._draft.stack.inputs.pseudo_parameters["AWS::Partition"]
+        substituted = substituted.replace(f"arn:{partition}:", "arn:${AWS::Partition}:")
+        if variables:
+            return {"Fn::Sub": [substituted, variables]}
+        return {"Fn::Sub": substituted}
+
+    def _choose_identifiers(self, text: str, replaced: Any) -> dict[str, Identifier]:
+        """Return the identifier to write for each part of a text.
+
+        A part with no usable expression, or with several that mean different things, gets an identifier
+        whose `expression` is None. It stays a literal, which `check_second_stack` then refuses.
+        """
         chosen = {}
         found = [item for item in self._identifiers.find(text) if item.is_distinctive]
-        for part, items in group_by(found, lambda item: item.text).items():
-            usable = sorted(filter(self._is_usable, items), key=lambda item: item.origin)
-            first = (usable or items)[0]
+        for part, candidates in group_by(found, lambda item: item.text).items():
+            usable = [item for item in candidates if self._is_usable(item)]
+            best = min(usable, key=lambda item: item.origin, default=candidates[0])
             # What the file hard-codes, such as the region of a certificate, is the same in every stack.
-            if first.origin in (Origin.LOCATION, Origin.INPUT) and first.is_in(iter_strings(replaced)):
+            if best.origin in (Origin.LOCATION, Origin.INPUT) and best.is_in(iter_strings(replaced)):
                 continue
-            meanings = {item.second_value for item in usable if item.origin is first.origin}
+
+            meanings = {item.second_value for item in usable if item.origin is best.origin}
             if len(meanings) == 1:
-                chosen[part] = first
-            elif not first.is_declared:  # The parts of a declared name can be substituted instead.
-                chosen[part] = replace(first, expression=None)
+                chosen[part] = best
+            elif not best.is_declared:  # The parts of a declared name can be substituted instead.
+                chosen[part] = replace(best, expression=None)
         return chosen
 
     def _iter_parts(self, replaced: Any) -> Iterator[Identifier]:
         """Yield what the replaced expression refers to. It need not be distinctive to be used again."""
-        names = [name for name in list_inputs(replaced) if name != "AWS::Partition"]
-        references = [{"Fn::GetAtt": name.split(".", 1)} if "." in name else {"Ref": name} for name in names]
-        for expression in (*_list_lookups(replaced), *references):
+        expressions = _list_lookups(replaced)
+        for name in list_inputs(replaced):
+            if "." in name:
+                expressions.append({"Fn::GetAtt": name.split(".", 1)})
+            elif name != "AWS::Partition":
+                expressions.append({"Ref": name})
+
+        for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
             if isinstance(text, str) and re.search(r"\w", text) and not is_hidden(text):
                 yield Identifier(text, expression, Origin.INPUT)
 
     def _is_usable(self, item: Identifier) -> bool:
+        """Return whether this resource can use an identifier's expression in every stack of the file."""
+        if item.condition not in (None, self._condition):
+            return False
         names = {name.partition(".")[0] for name in list_inputs(item.expression)}
-        return item.condition in self._conditions and not names & self._unusable
+        return names.isdisjoint(self._unusable_resources)
 
     def _list_sources(self, expression: Any) -> dict[str, str]:
         """Return the type of each resource that an expression refers to, and the function of each lookup."""
@@ -119,7 +147,9 @@ class ReferenceBuilder:
         if kind in _LOOKUPS:
             return Refusal(f"A literal would replace {kind}, in every stack of this file")
         owners = [name for name in self._list_sources(self._resources[source]) if name in self._resources]
-        target = owners[0] if owners and kind.endswith(_REVISIONS) else source
+        target = source
+        if owners and kind.endswith(_REVISIONS):
+            target = owners[0]
         return Refusal(
             f"A literal would replace the reference to {source}, so later changes of it would have no effect",
             f"Make the change in {target} instead, and deploy that",
@@ -132,13 +162,43 @@ def _list_lookups(expression: Any) -> list[dict[str, Any]]:
 
 def _list_dependents(draft: Draft, logical_id: str) -> set[str]:
     """Return a resource and those that may depend on it. A reference to one of them would be circular."""
-    mentions = {
-        name: {
-            word.partition(".")[0] for text in iter_strings(item) for word in (text, *list_variables(text))
-        }
-        for name, item in draft.template.resources.items()
-    }
+    mentions = {name: _list_mentions(resource) for name, resource in draft.template.resources.items()}
     found = {logical_id}
-    while more := {name for name, words in mentions.items() if words & found} - found:
-        found |= more
-    return found
+    while True:
+        dependents = {name for name, mentioned in mentions.items() if mentioned & found}
+        if dependents <= found:
+            return found
+        found |= dependents
+
+
+def _list_mentions(resource: Any) -> set[str]:
+    """Return each string and `Fn::Sub` variable that could be a logical id: `Queue` for `Queue.Arn`."""
+    names = set()
+    for text in iter_strings(resource):
+        for word in (text, *list_variables(text)):
+            names.add(word.partition(".")[0])
+    return names
+
+
+def _insert_variables(text: str, identifiers: dict[str, Identifier]) -> tuple[str, dict[str, Any]]:
+    """Replace identifiers with variables. Return the two arguments of `Fn::Sub`: text and local variables."""
+    variables: dict[str, Any] = {}
+
+    def substitute(part: re.Match[str]) -> str:
+        identifier = identifiers.get(part[0])
+        if identifier is None or identifier.expression is None:
+            return part[0]
+        match identifier.expression:
+            case {"Fn::Sub": str(inner_text)}:
+                return inner_text
+            case {"Ref": target} | {"Fn::GetAtt": target}:
+                name = ".".join(iter_strings(target))
+            case _:
+                name = f"Value{len(variables) + 1}"
+                variables[name] = identifier.expression
+        return "${" + name + "}"
+
+    patterns = [identifiers[part].pattern for part in sorted(identifiers, key=len, reverse=True)]
+    patterns.append(AWS_TERMS.pattern)  # Matching a term as a whole protects the words inside it.
+    substituted = re.sub("|".join(patterns), substitute, text)
+    return substituted, variables

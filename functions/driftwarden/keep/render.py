@@ -1,4 +1,9 @@
-"""Write new values in the style of an existing YAML or JSON file."""
+"""Write new values in the style of an existing YAML or JSON file.
+
+The terms are YAML's. Flow style has brackets, as in `[a, b]` and all JSON. Block style has a line for each
+member, which is an entry of a map or an element of a list. The short form of `{Ref: Queue}` is `!Ref Queue`.
+A margin is the whitespace that starts a line.
+"""
 
 from __future__ import annotations
 
@@ -13,18 +18,28 @@ _PLAIN: Final = re.compile(
     r"(?!(?i:y|n|yes|no|on|off|true|false|null)$)[A-Za-z/][\w./@+=*: -]*(?<![ :])", re.A
 )
 """Text that no YAML parser reads as a number, date, boolean or alias."""
+_INDENTED_LINE: Final = re.compile(r"^([ \t]+)[^\s#]", re.M)
+_UNINDENTED_LIST: Final = re.compile(r"^( *)\w+:\s*\n\1- ", re.M)
+"""A list whose dashes are directly below its key."""
+_LONG_FORM: Final = re.compile(r"\b(Ref|Fn::\w+)\W?:")
+_SHORT_FORM: Final = re.compile(r"\s![A-Z]\w+\s")
 
 
 class Renderer:
-    """Detects a file's language, indentation and form of intrinsic functions. Lines end with a newline."""
+    """Renders values with the language, indentation and form of functions of a file. Line breaks are LF."""
 
     def __init__(self, text: str) -> None:
         self.is_json = text.lstrip().startswith("{")
-        indent = re.search(r"^([ \t]+)[^\s#]", text, re.M)
-        self._indent = indent[1] if indent else "  "
-        self._list_indent = "" if re.search(r"^( *)\w+:\s*\n\1- ", text, re.M) else self._indent
-        has_long_form = re.search(r"\b(Ref|Fn::\w+)\W?:", text) and not re.search(r"\s![A-Z]\w+\s", text)
-        self._has_short_form = not (self.is_json or has_long_form)
+
+        self._indent = "  "
+        if indented := _INDENTED_LINE.search(text):
+            self._indent = indented[1]
+        self._list_indent = self._indent
+        if _UNINDENTED_LIST.search(text):
+            self._list_indent = ""
+
+        has_only_long_form = _LONG_FORM.search(text) and not _SHORT_FORM.search(text)
+        self._has_short_form = not (self.is_json or has_only_long_form)
 
     def is_inline(self, value: Any) -> bool:
         """Return whether block YAML has the value on the line of its key."""
@@ -37,38 +52,68 @@ class Renderer:
         if self.is_json:
             return json.dumps(value, ensure_ascii=False)
         if isinstance(value, Mapping):
-            name, argument = next(iter(value.items()), ("", None))
-            if self._has_short_form and is_function(value) and not is_function(argument):
-                match value:
-                    case {"Fn::GetAtt": [str(resource), str(attribute)]}:
-                        argument = f"{resource}.{attribute}"
-                return f"!{name.removeprefix('Fn::')} {self.render_inline(argument, in_flow=in_flow)}"
-            return "{" + ", ".join(self.render_flow_member(*item) for item in value.items()) + "}"
+            return self._render_inline_map(value, in_flow=in_flow)
         if isinstance(value, list):
-            return "[" + ", ".join(self.render_inline(item, in_flow=True) for item in value) + "]"
-        if isinstance(value, str) and quote == "'" and value.isprintable():
-            return "'" + value.replace("'", "''") + "'"
-        is_plain = (
-            isinstance(value, str) and _PLAIN.fullmatch(value) and (":" if in_flow else ": ") not in value
-        )
-        return value if is_plain and not quote else json.dumps(value, ensure_ascii=False)
+            elements = [self.render_inline(item, in_flow=True) for item in value]
+            return "[" + ", ".join(elements) + "]"
+        if isinstance(value, str):
+            return _render_string(value, in_flow=in_flow, quote=quote)
+        return json.dumps(value, ensure_ascii=False)
 
     def render_flow_member(self, key: str | int | None, value: Any, margin: str | None = None) -> str:
         """Return an entry of `{}`, or an element of `[]`. With a `margin`, JSON takes several lines."""
-        prefix = f"{self.render_inline(key, in_flow=True)}: " if isinstance(key, str) else ""
-        if margin is None or not self.is_json:
-            return prefix + self.render_inline(value, in_flow=True)
-        return prefix + json.dumps(value, ensure_ascii=False, indent=self._indent).replace(
-            "\n", f"\n{margin}"
-        )
+        if self.is_json and margin is not None:
+            text = json.dumps(value, ensure_ascii=False, indent=self._indent)
+            text = text.replace("\n", f"\n{margin}")
+        else:
+            text = self.render_inline(value, in_flow=True)
+
+        if isinstance(key, str):
+            return f"{self.render_inline(key, in_flow=True)}: {text}"
+        return text
 
     def render_block_member(self, key: str | int, value: Any, margin: str) -> str:
         """Return `key: value`, or `- value` for an index. Lines after the first start with `margin`."""
-        prefix = f"{self.render_inline(key)}:" if isinstance(key, str) else "-"
+        if not isinstance(key, str):
+            if self.is_inline(value):
+                return "- " + self.render_inline(value)
+            return "- " + self._render_block(value, margin + "  ")
+
+        name = self.render_inline(key)
         if self.is_inline(value):
-            return f"{prefix} {self.render_inline(value)}"
-        is_map = isinstance(value, Mapping)
-        margin += "  " if prefix == "-" else self._indent if is_map else self._list_indent
-        members = value.items() if is_map else enumerate(value)
-        lines = f"\n{margin}".join(self.render_block_member(name, item, margin) for name, item in members)
-        return f"- {lines}" if prefix == "-" else f"{prefix}\n{margin}{lines}"
+            return f"{name}: {self.render_inline(value)}"
+        if isinstance(value, Mapping):
+            inner_margin = margin + self._indent
+        else:
+            inner_margin = margin + self._list_indent
+        return f"{name}:\n{inner_margin}{self._render_block(value, inner_margin)}"
+
+    def _render_block(self, value: Any, margin: str) -> str:
+        if isinstance(value, Mapping):
+            members = [self.render_block_member(key, item, margin) for key, item in value.items()]
+        else:
+            members = [self.render_block_member(index, item, margin) for index, item in enumerate(value)]
+        return f"\n{margin}".join(members)
+
+    def _render_inline_map(self, value: Mapping[str, Any], *, in_flow: bool) -> str:
+        if self._has_short_form and is_function(value):
+            name, argument = next(iter(value.items()))
+            match value:
+                case {"Fn::GetAtt": [str(resource), str(attribute)]}:
+                    argument = f"{resource}.{attribute}"
+            if not is_function(argument):  # YAML allows only one tag on a value.
+                return f"!{name.removeprefix('Fn::')} {self.render_inline(argument, in_flow=in_flow)}"
+
+        entries = [self.render_flow_member(key, item) for key, item in value.items()]
+        return "{" + ", ".join(entries) + "}"
+
+
+def _render_string(text: str, *, in_flow: bool, quote: str) -> str:
+    if quote == "'" and text.isprintable():
+        return "'" + text.replace("'", "''") + "'"
+
+    key_separator = ":" if in_flow else ": "
+    is_plain = _PLAIN.fullmatch(text) and key_separator not in text
+    if is_plain and not quote:
+        return text
+    return json.dumps(text, ensure_ascii=False)

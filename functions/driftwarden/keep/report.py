@@ -1,4 +1,7 @@
-"""Keep the selected findings of a scan, and describe the result without secrets."""
+"""Keep the selected findings of a scan, and describe the result without secrets.
+
+`patch_template` is the entry point for a handwritten template, and `advise_program` for a CDK app.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
@@ -22,6 +25,7 @@ from driftwarden.keep.patch import Patcher
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import TemplateText
 from driftwarden.reports.display import format_location
+from driftwarden.scan.resource.scanner import ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.credentials import mask_credentials
@@ -47,7 +51,14 @@ class Status(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeepResult:
-    """The result for one finding. `advice`, which introduces `value`, and the rest are for a CDK app."""
+    """The result for one finding.
+
+    Attributes:
+        reason: Why it was refused.
+        advice: What to change in a CDK app, such as `set DelaySeconds to`.
+        value: The value that is shown after the advice.
+        construct_path: Where the CDK app creates the resource.
+    """
 
     finding: Finding
     status: Status
@@ -71,15 +82,19 @@ class KeepReport:
 def advise_program(scan: StackScanDetails, only: ResourceSelector) -> KeepReport:
     """Say what to change in a CDK app for each selected finding, unless it must not be kept."""
     items = [item for item in _list_candidates(scan, only) if item.is_selected]
-    refused, results = _check_candidates(scan, items), []
+    refused = _check_candidates(scan, items)
+    results = []
     for item in items:
         result = _build_result(scan, item, Status.REFUSED, refused.get(item))
         if item not in refused:
             advice, value = advise(scan.scanner, item.result, item.difference, item.finding)
             result = replace(result, status=Status.ADVICE, advice=advice, value=value)
         results.append(result)
+
+    if len(refused) == len(items):
+        return KeepReport(results=results)
     notes = ["Change the program, and check the result with `driftwarden predeploy cdk.out`."]
-    return KeepReport(results=results, notes=notes if len(refused) < len(items) else ())
+    return KeepReport(results=results, notes=notes)
 
 
 def patch_template(
@@ -98,61 +113,104 @@ def patch_template(
         TemplateError: The file is not a valid template.
     """
     items = _list_candidates(scan, only)
-    selected, refused = [item for item in items if item.is_selected], _check_candidates(scan, items)
+    selected = [item for item in items if item.is_selected]
+    refused = _check_candidates(scan, items)
     try:
         patcher = Patcher(Draft(text, {}, stack), scan.scanner, refused)
     except Refusal as refusal:
-        return KeepReport(results=[_build_result(scan, i, Status.REFUSED, refusal) for i in selected])
+        return KeepReport(results=[_build_result(scan, item, Status.REFUSED, refusal) for item in selected])
+
+    declared = _find_declared(patcher, items, refused)
+    pending = [item for item in selected if item not in refused and item not in declared]
+    patcher.keep(pending)
+    kept = [item for item in pending if item not in refused]
+
+    results = []
+    for item in selected:
+        if item in declared:
+            status = Status.DECLARED
+        elif item in refused:
+            status = Status.REFUSED
+        elif patcher.needs_parameter(item):
+            status = Status.PARAMETER
+        else:
+            status = Status.KEPT
+        results.append(_build_result(scan, item, status, refused.get(item)))
+
+    notes = list(patcher.notes)
+    patched_text = None
+    if patcher.draft.text != text:
+        patched_text = patcher.draft.text
+        notes.append("Other stacks that are deployed from this file change too.")
+
+    updated = {item.finding.logical_id for item in kept}
+    left_out = [item.finding for item in items if item not in kept and item not in declared]
+    if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
+        notes.append(f"The deploy may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}.")
+
+    redactor = scan.scanner.resolver.redactor
+    return KeepReport(
+        results=results,
+        text=patched_text,
+        parameters=patcher.draft.parameters,
+        notes=[redactor.redact_text(note) for note in dict.fromkeys(notes)],
+    )
+
+
+def _find_declared(
+    patcher: Patcher, items: Sequence[Candidate], refused: dict[Candidate, Refusal]
+) -> list[Candidate]:
+    """Return the findings whose live values the file already has, and take them out of `refused`.
+
+    A finding that this file cannot be patched for is added to `refused`.
+    """
     declared = []
-    for item in (item for item in items if not item.is_outside_properties):
+    for item in items:
+        if item.is_outside_properties:
+            continue
         try:
             if patcher.is_declared(item):
                 declared.append(item)
                 refused.pop(item, None)
         except Refusal as refusal:
             refused.setdefault(item, refusal)
-    patcher.keep([item for item in selected if item not in refused and item not in declared])
-    kept = [item for item in selected if item not in refused and item not in declared]
-    statuses = {item: Status.PARAMETER if patcher.needs_parameter(item) else Status.KEPT for item in kept}
-    statuses |= dict.fromkeys(refused, Status.REFUSED) | dict.fromkeys(declared, Status.DECLARED)
-    draft, redact = patcher.draft, scan.scanner.resolver.redactor.redact_text
-    notes, updated = patcher.notes, {item.finding.logical_id for item in kept}
-    if draft.text != text:
-        notes.append("Other stacks that are deployed from this file change too.")
-    left_out = [item.finding for item in items if item not in kept and item not in declared]
-    if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
-        notes.append(f"The deploy may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}.")
-    return KeepReport(
-        results=[_build_result(scan, item, statuses[item], refused.get(item)) for item in selected],
-        text=None if draft.text == text else draft.text,
-        parameters=draft.parameters,
-        notes=[redact(note) for note in dict.fromkeys(notes)],
-    )
+    return declared
 
 
 def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Candidate]:
+    """Return the findings, selected or not, except for the values that another stack declares."""
     items = []
     for result in scan.results:
-        name = result.record.logical_id
         for difference, finding in zip(result.differences, result.findings, strict=True):
-            kind = finding.suppression.kind if finding.suppression else None
-            # `Web:SecurityGroupIngress` names a finding only if it is the only one there.
-            is_named = only.names(name, finding.path) or any(
-                [other for other in result.findings if other.path[: len(path)] == path] == [finding]
-                for path in only.paths.get(name, ())
+            suppression = finding.suppression
+            if suppression and suppression.kind is SuppressionKind.OTHER_STACK:
+                continue
+
+            is_ignored = suppression is not None and suppression.kind is SuppressionKind.RULE
+            is_named = _is_named(finding, result, only)
+            is_covered = only.covers(result.record.logical_id, finding.path)
+            candidate = Candidate(
+                result=result,
+                difference=difference,
+                finding=finding,
+                is_selected=is_covered and (is_named or not is_ignored),
+                is_named=is_named,
             )
-            is_selected = only.covers(name, finding.path) and (is_named or kind is not SuppressionKind.RULE)
-            if kind is not SuppressionKind.OTHER_STACK:
-                items.append(
-                    Candidate(
-                        result=result,
-                        difference=difference,
-                        finding=finding,
-                        is_selected=is_selected,
-                        is_named=is_named,
-                    )
-                )
+            items.append(candidate)
     return items
+
+
+def _is_named(finding: Finding, result: ResourceScanResult, only: ResourceSelector) -> bool:
+    logical_id = result.record.logical_id
+    if only.names(logical_id, finding.path):
+        return True
+
+    # `Web:SecurityGroupIngress` names a finding only if it is the only one there.
+    for path in only.paths.get(logical_id, ()):
+        covered = [other for other in result.findings if other.path[: len(path)] == path]
+        if covered == [finding]:
+            return True
+    return False
 
 
 def _check_candidates(scan: StackScanDetails, items: Sequence[Candidate]) -> dict[Candidate, Refusal]:
@@ -169,52 +227,96 @@ def _check_candidates(scan: StackScanDetails, items: Sequence[Candidate]) -> dic
 def _build_result(
     scan: StackScanDetails, item: Candidate, status: Status, refusal: Refusal | None
 ) -> KeepResult:
-    reason, path = (
-        scan.scanner.resolver.redactor.redact_text(str(refusal or "")),
-        item.result.record.construct_path,
-    )
+    reason = scan.scanner.resolver.redactor.redact_text(str(refusal or ""))
+    path = item.result.record.construct_path
     return KeepResult(finding=item.finding, status=status, reason=reason, construct_path=path)
 
 
 def format_diff(name: str, before: str, after: str, redactor: Redactor) -> str:
     """Return the unified diff of two templates, with secrets masked and control characters escaped."""
-    old, new = (_mask_template(text, redactor).split("\n") for text in (before, after))
-    old, new = ([f"{line}\n" for line in lines[:-1]] + list(filter(None, lines[-1:])) for lines in (old, new))
-    return "".join(
-        line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
-        for line in difflib.unified_diff(old, new, name, name)
-    )
+    old_lines = _split_lines(_mask_template(before, redactor))
+    new_lines = _split_lines(_mask_template(after, redactor))
+
+    output = []
+    for line in difflib.unified_diff(old_lines, new_lines, name, name):
+        output.append(line)
+        if not line.endswith("\n"):
+            output.append("\n\\ No newline at end of file\n")
+    return "".join(output)
+
+
+def _split_lines(text: str) -> list[str]:
+    """Return the lines with their ends. Unlike `str.splitlines`, split only at LF, as `patch` does."""
+    *complete, rest = text.split("\n")
+    lines = [f"{line}\n" for line in complete]
+    if rest:
+        lines.append(rest)
+    return lines
 
 
 def _mask_template(text: str, redactor: Redactor) -> str:
-    def mask_line(line: str) -> str:
-        code, mark, comment = redactor.redact_text(line.removesuffix("\r")).partition("#")
-        # The line break makes the comment count as YAML, not as prose.
-        masked = code + mark + mask_yaml_credentials(f"{comment}\n")[:-1]
-        # Tabs and line ends stay, so that `patch` can apply the diff.
-        return "\t".join(map(escape_controls, masked.split("\t"))) + ("\r" if line.endswith("\r") else "")
-
     paths = _list_secret_paths(parse_template(text), redactor)
-    return "\n".join(map(mask_line, TemplateText(text).mask(paths, MASK).split("\n")))
+    masked = TemplateText(text).mask(paths, MASK)
+    return "\n".join(_mask_line(line, redactor) for line in masked.split("\n"))
+
+
+def _mask_line(line: str, redactor: Redactor) -> str:
+    code, mark, comment = redactor.redact_text(line.removesuffix("\r")).partition("#")
+    # The line break makes the comment count as YAML, not as prose.
+    masked = code + mark + mask_yaml_credentials(f"{comment}\n")[:-1]
+
+    # Tabs and line ends stay, so that `patch` can apply the diff.
+    escaped = "\t".join(escape_controls(part) for part in masked.split("\t"))
+    if line.endswith("\r"):
+        return escaped + "\r"
+    return escaped
 
 
 def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
     """Return the secret scalars, including the defaults and mapping entries that supply one in any stack."""
     masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
-    leaves, paths = list(iter_leaves(template.document)), []
-    sources = {name for name, item in template.parameters.items() if has_no_echo(item)}
+    leaves = list(iter_leaves(template.document))
+
+    paths = []
+    source_names = {name for name, item in template.parameters.items() if has_no_echo(item)}
     for path, value in leaves:
-        own = tuple(step for step in path[3:] if step != "Ref" and not str(step).startswith("Fn::"))
-        own = path[1:2] if path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES else own
-        kind = str(get_nested_value(template.document, (*path[:2], "Type")))
-        forms = get_nested_value(masked, path), mask_credentials(value, own, kind, lambda _: MASK)
-        if any(form != value for form in forms):
-            sources.update((str(value), *list_variables(str(value))))
-            if not ({"Ref", "Fn::GetAtt", "Fn::FindInMap"} & {*path} or path[-2:] == ("Fn::If", 0)):
+        if get_nested_value(masked, path) != value or _is_credential(template, path, value):
+            source_names.add(str(value))
+            source_names.update(list_variables(str(value)))
+            if not _is_name_in_function(path):
                 paths.append(path)
-    return paths + [
-        path
-        for path, _ in leaves
-        if (path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES and path[1] in sources)
-        or (path[0] == "Mappings" and {*path[1:2], *path[3:4]} <= sources)
-    ]
+
+    return paths + [path for path, _ in leaves if _supplies_secret(path, source_names)]
+
+
+def _is_credential(template: Template, path: Path, value: Any) -> bool:
+    """Return whether a scalar is a credential, judging by the parameter or property that it belongs to."""
+    declaration_path = path[:2]  # Such as `Resources.Database`.
+    if _is_parameter_value(path):
+        names = declaration_path[1:]
+    else:
+        property_path = path[3:]
+        names = tuple(step for step in property_path if step != "Ref" and not str(step).startswith("Fn::"))
+    type_name = str(get_nested_value(template.document, (*declaration_path, "Type")))
+    return bool(mask_credentials(value, names, type_name, lambda _: MASK) != value)
+
+
+def _is_name_in_function(path: Path) -> bool:
+    """Return whether a scalar only names something, such as a parameter or a condition."""
+    is_condition = path[-2:] == ("Fn::If", 0)
+    return is_condition or any(step in ("Ref", "Fn::GetAtt", "Fn::FindInMap") for step in path)
+
+
+def _supplies_secret(path: Path, source_names: set[str]) -> bool:
+    """Return whether a scalar is the value of a parameter or mapping entry that a secret refers to."""
+    if _is_parameter_value(path):
+        return path[1] in source_names
+    if path[0] == "Mappings":
+        # In `Mappings.Stages.prod.Password`, the key `prod` differs between stacks, so any key counts.
+        mapping_and_entry = {*path[1:2], *path[3:4]}
+        return mapping_and_entry <= source_names
+    return False
+
+
+def _is_parameter_value(path: Path) -> bool:
+    return path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES

@@ -1,4 +1,8 @@
-"""Expand a SAM template, and find where it declares the values of a generated resource."""
+"""Expand a SAM template, and find where it declares the values of a generated resource.
+
+A scan sees the generated resources, but the file has the SAM resources. For example, an edit of
+`ManagedPolicyArns` in the generated `OrderRole` is written into the `Policies` of the function `Order`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.values import normalize, pair_elements
+from driftwarden.keep.values import normalize, pair_elements, wrap_in_list
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.state.template.inputs import StackInputs
 from driftwarden.state.template.parser import Template, TemplateError, parse_template
@@ -56,20 +60,21 @@ def expand_sam(template: Template, inputs: StackInputs) -> Template:
     except ImportError:
         raise ConfigurationError("A SAM template needs an extra: pip install 'driftwarden[sam]'") from None
     logging.getLogger("samtranslator").setLevel(logging.CRITICAL)  # Its messages quote the template.
+
     document = json.loads(json.dumps(template.document))  # The translator changes its input.
     for node in iter_nodes(document):
-        if isinstance(node, dict) and isinstance(attribute := node.get("Fn::GetAtt"), str):
-            node["Fn::GetAtt"] = attribute.split(".", 1)
+        if isinstance(node, dict) and isinstance(node.get("Fn::GetAtt"), str):
+            node["Fn::GetAtt"] = node["Fn::GetAtt"].split(".", 1)
     _replace_local_paths(document)
+
     session = boto3.Session(region_name=inputs.pseudo_parameters["AWS::Region"])
     try:
         expanded = Translator(None, Parser(), boto_session=session).translate(
             document, dict(inputs.parameters), get_managed_policy_map=dict
         )
     except Exception as error:
-        names = re.findall(
-            r"Resource with id \[(\w+)\]", str([c.message for c in getattr(error, "causes", ())])
-        )
+        messages = [cause.message for cause in getattr(error, "causes", ())]
+        names = re.findall(r"Resource with id \[(\w+)\]", str(messages))
         subject = ", ".join(dict.fromkeys(names)) or "the template"
         raise TemplateError(
             f"The SAM translator rejects {subject}. Run `sam validate` for details."
@@ -78,8 +83,10 @@ def expand_sam(template: Template, inputs: StackInputs) -> Template:
 
 
 def _replace_local_paths(document: dict[str, Any]) -> None:
+    """Insert placeholders for what `sam package` uploads, because the translator rejects local paths."""
     for resource in document["Resources"].values():
-        kind, properties = resource["Type"].removeprefix(_PREFIX), resource.get("Properties") or {}
+        kind = resource["Type"].removeprefix(_PREFIX)
+        properties = resource.get("Properties") or {}
         if kind == "Application":  # The translator would ask the application repository for it.
             properties["Location"] = "https://bucket.s3.amazonaws.com/key"
         elif kind == "Function" and properties.get("PackageType") == "Image":
@@ -91,49 +98,53 @@ def _replace_local_paths(document: dict[str, Any]) -> None:
 class SamSource:
     """Converts a change of a generated resource to changes of the SAM resource that generates it.
 
-    A property that is not listed here is assumed to have the same name. The checks of a patch confirm that.
+    A property has the same name in both, unless `_rename` knows another. The checks of a patch confirm that.
 
     Args:
         template: The template as it is written.
         logical_id: The generated resource.
         resource_type: Its type.
         evaluate: Resolves an expression.
+
+    Attributes:
+        path: Where the file has the properties of the SAM resource, or of its event.
+        own: The resolved properties at `path`, without those that `Globals` or SAM itself supplies.
     """
 
     def __init__(
         self, template: Template, logical_id: str, resource_type: str, evaluate: Callable[[Any], Any]
     ) -> None:
-        owners = [
-            name for name in template.resources if logical_id.startswith(name) and is_sam(template, name)
-        ]
-        if not owners:
-            raise Refusal("SAM generates this resource by itself", "Declare the resource in the file")
-        # `OrderRole` belongs to `Order`, even if there is an `OrderR`.
-        owners = [name for name in owners if logical_id in (name, f"{name}Role")] or owners
-        self._owner, self._type = max(owners, key=len), resource_type
+        self._owner = _find_owner(template, logical_id)
+        self._type = resource_type
+
         self.path: Path = ("Resources", self._owner, "Properties")
-        event = ("Events", logical_id.removeprefix(self._owner))
-        if get_value(template.document, (*self.path, *event)) is not ABSENT:
-            self.path = (*self.path, *event, "Properties")
-        own = evaluate(get_value(template.document, self.path))
-        self.own: Properties = own if isinstance(own, Mapping) else {}
-        """The resolved properties at `path`."""
+        event_path = (*self.path, "Events", logical_id.removeprefix(self._owner))
+        if get_value(template.document, event_path) is not ABSENT:
+            self.path = (*event_path, "Properties")
+
+        self.own: Properties = {}
+        resolved = evaluate(get_value(template.document, self.path))
+        if isinstance(resolved, Mapping):
+            self.own = resolved
 
     def convert(self, old: Properties, new: Properties) -> Properties:
         """Return `own` as it must be for the generated resource to change from `old` to `new`."""
         result = dict(self.own)
-        for name in (key for key in {**old, **new} if old.get(key) != new.get(key)):
-            before, after = old.get(name, ABSENT), new.get(name, ABSENT)
+        changed = [name for name in {**old, **new} if old.get(name) != new.get(name)]
+        for name in changed:
+            before = old.get(name, ABSENT)
+            after = new.get(name, ABSENT)
             if self._type == "AWS::IAM::Role" and name in ("Policies", "ManagedPolicyArns"):
-                result["Policies"] = (
-                    self._convert_policies(result.get("Policies", []), before, after) or ABSENT
-                )
+                policies = self._convert_policies(result.get("Policies", []), before, after)
+                result["Policies"] = policies or ABSENT
             else:
-                (key, before), (_, after) = self._rename(name, before), self._rename(name, after)
-                result[key] = _rebase(self.own.get(key, ABSENT), before, after)
+                sam_name, sam_before = self._rename(name, before)
+                _, sam_after = self._rename(name, after)
+                result[sam_name] = _rebase(self.own.get(sam_name, ABSENT), sam_before, sam_after)
         return {key: value for key, value in result.items() if value is not ABSENT}
 
     def _rename(self, name: str, value: Any) -> tuple[str, Any]:
+        """Return a generated property's name and value as SAM declares them."""
         if name == "Tags" and isinstance(value, list):
             return name, tag_map.read(value)
         if name == "TracingConfig":
@@ -143,19 +154,27 @@ class SamSource:
         return _RENAMED.get(self._type, {}).get(name, name), value
 
     def _convert_policies(self, own: Any, old: Any, new: Any) -> Any:
-        """SAM's `Policies` has the ARNs and names of managed policies, documents and policy templates."""
-        entries = dict(enumerate(own if isinstance(own, list) else [own]))
-        for before, after in _iter_element_changes(old, new):
-            if isinstance(before, Mapping) or isinstance(after, Mapping):
+        """Return SAM's `Policies` after a change of the role's inline or managed policies.
+
+        That one property has the ARNs and names of managed policies, documents and policy templates.
+        """
+        entries = dict(enumerate(wrap_in_list(own)))
+        for before, after in _iter_element_changes(_get_elements(old), _get_elements(new)):
+            is_inline_policy = isinstance(before, Mapping) or isinstance(after, Mapping)
+            if is_inline_policy:
                 index = self._find_document(entries, before, after)
                 entries[index] = try_parse_json(get_value(after, ("PolicyDocument",)))
             else:
-                names = (before, str(before).rpartition("/")[2])
-                entries[next((n for n, item in entries.items() if item in names), len(entries))] = after
+                index = _find_managed_policy(entries, before)
+                entries[index] = after
+
         items = [item for item in entries.values() if item is not ABSENT]
-        return items[0] if len(items) == 1 and not isinstance(own, list) else items
+        if len(items) == 1 and not isinstance(own, list):
+            return items[0]
+        return items
 
     def _find_document(self, entries: Mapping[int, Any], before: Any, after: Any) -> int:
+        """Return the index of the entry that declares the inline policy `before`, or raise Refusal."""
         name = get_value(before, ("PolicyName",))
         if name is ABSENT or get_value(after, ("PolicyName",)) not in (name, ABSENT):
             step = "Put its statements into `Policies` by hand, deploy, and delete the added policy"
@@ -172,27 +191,78 @@ class SamSource:
 
 def is_sam(template: Template, logical_id: str) -> bool:
     """Return whether a resource of the expanded template is generated from a SAM resource."""
-    return bool(template.resources.get(logical_id, {"Type": _PREFIX})["Type"].startswith(_PREFIX))
+    if logical_id not in template.resources:
+        return True
+    return bool(template.resources[logical_id]["Type"].startswith(_PREFIX))
 
 
 def _rebase(own: Any, old: Any, new: Any) -> Any:
-    """Apply the change from `old` to `new` to the part that neither `Globals` nor SAM itself supplies."""
+    """Apply the change from `old` to `new` to the part that neither `Globals` nor SAM itself supplies.
+
+    For example, if `{A: 1, B: 2}` becomes `{A: 1, B: 3}` and `own` is `{B: 2}`, the result is `{B: 3}`.
+    """
     if old == new:
         return own
     if normalize(own) == normalize(old):
         return new
     if isinstance(old, Mapping) and (isinstance(new, Mapping) or new is ABSENT):
-        keys = [*(own if isinstance(own, Mapping) else ()), *(() if new is ABSENT else new)]
-        fields = {key: _rebase(*(get_value(side, (key,)) for side in (own, old, new))) for key in keys}
-        return {key: item for key, item in fields.items() if item is not ABSENT} or ABSENT
+        return _rebase_map(own, old, new) or ABSENT
     if isinstance(old, list) and isinstance(new, list):
-        return new[len(old) - len(own if isinstance(own, list) else ()) :]  # `Globals` come first.
+        inherited_count = len(old) - len(_get_elements(own))
+        return new[inherited_count:]  # The elements of `Globals` come first.
     return new
 
 
-def _iter_element_changes(old: Any, new: Any) -> Iterator[tuple[Any, Any]]:
-    old, new = (side if isinstance(side, list) else [] for side in (old, new))
+def _rebase_map(own: Any, old: Any, new: Any) -> dict[str, Any]:
+    keys: list[str] = []
+    if isinstance(own, Mapping):
+        keys.extend(own)
+    if new is not ABSENT:
+        keys.extend(new)
+
+    fields = {}
+    for key in keys:
+        value = _rebase(get_value(own, (key,)), get_value(old, (key,)), get_value(new, (key,)))
+        if value is not ABSENT:
+            fields[key] = value
+    return fields
+
+
+def _iter_element_changes(old: list[Any], new: list[Any]) -> Iterator[tuple[Any, Any]]:
+    """Yield each changed element as `(before, after)`. An added or removed one is ABSENT on one side."""
     pairs = pair_elements(old, new)
-    changes = [(item, new[pairs[n]] if n in pairs else ABSENT) for n, item in enumerate(old)]
-    yield from ((before, after) for before, after in changes if before != after)
-    yield from ((ABSENT, item) for n, item in enumerate(new) if n not in pairs.values())
+    for index, before in enumerate(old):
+        if index not in pairs:
+            yield before, ABSENT
+        elif before != new[pairs[index]]:
+            yield before, new[pairs[index]]
+    for index, after in enumerate(new):
+        if index not in pairs.values():
+            yield ABSENT, after
+
+
+def _get_elements(value: Any) -> list[Any]:
+    if isinstance(value, list):
+        return value
+    return []
+
+
+def _find_owner(template: Template, logical_id: str) -> str:
+    """Return the SAM resource that generates a resource. Its logical id is a prefix of the generated one."""
+    prefixes = [name for name in template.resources if logical_id.startswith(name)]
+    owners = [name for name in prefixes if is_sam(template, name)]
+    if not owners:
+        raise Refusal("SAM generates this resource by itself", "Declare the resource in the file")
+
+    # `OrderRole` belongs to `Order`, even if there is an `OrderR`.
+    exact_owners = [name for name in owners if logical_id in (name, f"{name}Role")]
+    return max(exact_owners or owners, key=len)
+
+
+def _find_managed_policy(entries: Mapping[int, Any], arn: Any) -> int:
+    """Return the index of the entry with a policy's ARN or name, or else the next free index."""
+    name = str(arn).rpartition("/")[2]
+    for index, entry in entries.items():
+        if entry in (arn, name):
+            return index
+    return len(entries)

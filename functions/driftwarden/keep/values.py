@@ -1,4 +1,9 @@
-"""Decide which properties declare a resource's live values. No text or intrinsic function is involved."""
+"""Decide which properties declare a resource's live values. No text or intrinsic function is involved.
+
+A live value cannot simply be copied. It can have read-only fields, another order, or a "stand-in", which is
+what AWS returns for a setting that is not set. The plan also changes as little as it can: if the file has
+`Action: [b, a]` and AWS returns `[a, b, c]`, the result is `[b, a, c]`.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +29,9 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.state.template.functions import to_text
 
 _MIN_SIMILARITY: Final = 0.5
+"""The share of equal values from which two elements count as versions of the same one."""
+_SAME_NAME: Final = 2.0
+"""The similarity of two elements with the same name, which is greater than any share."""
 _ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
 
 
@@ -34,29 +42,44 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
     """
     if live is None or prop.read_only or _is_stand_in(prop, live):
         return ABSENT
-    if (
-        isinstance(live, Mapping)
-        and prop.shape.json_types == ("string",)
-        and not prop.shape.has_type_variants
-    ):
+    takes_only_text = prop.shape.json_types == ("string",) and not prop.shape.has_type_variants
+    if isinstance(live, Mapping) and takes_only_text:
         return json.dumps(live)
     if prop.free or prop.closed or prop.is_document:
         return live
-    value = live
+
+    value: Any
     if isinstance(live, Mapping):
-        # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
-        switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown]
-        fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
-        value = {key: item for key, item in fields.items() if item is not ABSENT and key not in switches}
-        value = value if all(live[key] for key in switches) else {}
+        value = _to_declared_fields(prop, live)
+        # An object that is empty in AWS can be a setting, as in a web ACL's `Block: {}`.
+        is_empty_setting = not live and not prop.shape.is_map
+        is_unset = not value and not is_empty_setting
     elif isinstance(live, list):
-        items = (
-            to_declared_value(prop.element, item) if isinstance(item, Mapping) else item for item in live
-        )
-        value = [item for item in items if item is not ABSENT]
-    # An object that is empty in AWS can be a setting, as in a web ACL's `Block: {}`.
-    is_unset = value in ("", []) or (value == {} and bool(live or prop.shape.is_map))
-    return ABSENT if is_unset and not prop.shape.required else value
+        elements = [_to_declared_element(prop, item) for item in live]
+        value = [element for element in elements if element is not ABSENT]
+        is_unset = not value
+    else:
+        value = live
+        is_unset = live == ""
+
+    if is_unset and not prop.shape.required:
+        return ABSENT
+    return value
+
+
+def _to_declared_fields(prop: PropertyContext, live: Mapping[str, Any]) -> dict[str, Any]:
+    # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
+    switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown]
+    if not all(live[key] for key in switches):
+        return {}
+    fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
+    return {key: item for key, item in fields.items() if item is not ABSENT and key not in switches}
+
+
+def _to_declared_element(parent: PropertyContext, live: Any) -> Any:
+    if isinstance(live, Mapping):
+        return to_declared_value(parent.element, live)
+    return live
 
 
 def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
@@ -69,8 +92,22 @@ def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
 
 def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
     """Return the path of the block around `path` that AWS returns as a stand-in, or else `path`."""
-    blocks = (path[:length] for length in range(1, len(path)))
-    return next((p for p in blocks if _is_stand_in(get_property(resource_type, p), get_value(live, p))), path)
+    for block in _list_parents(path):
+        if _is_stand_in(get_property(resource_type, block), get_value(live, block)):
+            return block
+    return path
+
+
+def _list_parents(path: Path) -> list[Path]:
+    """Return `A` and `A.B` for the path `A.B.C`."""
+    return [path[:length] for length in range(1, len(path))]
+
+
+def wrap_in_list(value: Any) -> list[Any]:
+    """Return a list as it is, and any other value as the only element of a list."""
+    if isinstance(value, list):
+        return value
+    return [value]
 
 
 def normalize(value: Any) -> Any:
@@ -80,46 +117,74 @@ def normalize(value: Any) -> Any:
         return {key: normalize(item) for key, item in value.items()}
     if isinstance(value, list):
         return list(map(normalize, value))
-    value = int(value) if isinstance(value, float) and value.is_integer() else value
-    return to_text(value) if isinstance(value, int | float) else value
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)
+    if not isinstance(value, int | float):
+        return value
+    return to_text(value)
 
 
 def pair_elements(
     old: Sequence[Any], new: Sequence[Any], is_same: Callable[[Any, Any], bool] = operator.eq
 ) -> dict[int, int]:
-    """Return, by old index, the new index of each list element that stays the same or is only changed."""
+    """Return, by old index, the new index of each list element that stays the same or is only changed.
+
+    Equal elements are paired first, then those that `is_same` accepts, and then the most similar ones.
+    """
     pairs: dict[int, int] = {}
 
-    def iter_unpaired() -> Iterator[tuple[int, int]]:
-        return (p for p in product(range(len(old)), range(len(new))) if is_unpaired(*p))
+    def is_unpaired(old_index: int, new_index: int) -> bool:
+        return old_index not in pairs and new_index not in pairs.values()
 
-    def is_unpaired(before: int, after: int) -> bool:
-        return before not in pairs and after not in pairs.values()
+    combinations = list(product(range(len(old)), range(len(new))))
+    for matches in (operator.eq, is_same):
+        for old_index, new_index in combinations:
+            if is_unpaired(old_index, new_index) and matches(old[old_index], new[new_index]):
+                pairs[old_index] = new_index
 
-    for test in (operator.eq, is_same):
-        for before, after in iter_unpaired():
-            if test(old[before], new[after]):
-                pairs[before] = after
-    for distance, before, after in sorted(
-        (-_rate_similarity(old[i], new[j]), i, j) for i, j in iter_unpaired()
-    ):
-        if -distance >= _MIN_SIMILARITY and is_unpaired(before, after):
-            pairs[before] = after
+    similarities = {}
+    for old_index, new_index in combinations:
+        if is_unpaired(old_index, new_index):
+            similarities[old_index, new_index] = _rate_similarity(old[old_index], new[new_index])
+
+    most_similar_first = sorted(similarities, key=lambda indexes: similarities[indexes], reverse=True)
+    for old_index, new_index in most_similar_first:
+        if similarities[old_index, new_index] >= _MIN_SIMILARITY and is_unpaired(old_index, new_index):
+            pairs[old_index] = new_index
     return dict(sorted(pairs.items()))
 
 
 def _rate_similarity(old: Any, new: Any) -> float:
-    if not (old and new and isinstance(old, Mapping) and isinstance(new, Mapping)):
-        return 0 if isinstance(old, Mapping | list) or isinstance(new, Mapping | list) else _MIN_SIMILARITY
-    if (name := get_element_name(old)) and name == get_element_name(new):
-        return 2
-    first, second = (
-        {(tuple(step for step in path if isinstance(step, str)), leaf) for path, leaf in iter_leaves(side)}
-        for side in map(normalize, (old, new))
-    )
+    are_scalars = not isinstance(old, Mapping | list) and not isinstance(new, Mapping | list)
+    if are_scalars:
+        return _MIN_SIMILARITY
+    are_maps = isinstance(old, Mapping) and isinstance(new, Mapping)
+    if not are_maps or not old or not new:
+        return 0
+
+    name = get_element_name(old)
+    if name and name == get_element_name(new):
+        return _SAME_NAME
+
+    old_leaves = _collect_leaves(old)
+    new_leaves = _collect_leaves(new)
+    smaller_size = min(len(old_leaves), len(new_leaves))
+    share = len(old_leaves & new_leaves) / max(smaller_size, 1)
+
     # An unnamed element with the same fields, such as a target, is changed even if all of its values are.
-    is_alike = old.keys() == new.keys() and not name and "Effect" not in old
-    return max(len(first & second) / max(min(len(first), len(second)), 1), is_alike * _MIN_SIMILARITY)
+    is_policy_statement = "Effect" in old
+    if old.keys() == new.keys() and not name and not is_policy_statement:
+        return max(share, _MIN_SIMILARITY)
+    return share
+
+
+def _collect_leaves(element: Any) -> set[tuple[Path, Any]]:
+    """Return each scalar with its path. The paths have no list indexes, so that order does not count."""
+    leaves: set[tuple[Path, Any]] = set()
+    for path, leaf in iter_leaves(normalize(element)):
+        keys = tuple(step for step in path if isinstance(step, str))
+        leaves.add((keys, leaf))
+    return leaves
 
 
 class ValuePlanner:
@@ -132,119 +197,196 @@ class ValuePlanner:
     """
 
     def __init__(self, record: ResourceState, live: Properties, context: ComparisonContext) -> None:
-        self._type, self._declared, self._live = record.resource_type, record.properties, live
+        self._type = record.resource_type
+        self._declared = record.properties
+        self._live = live
         self._differ = ResourceDiffer.from_record(record, record.properties, context)
         self._finder = UndeclaredFinder(self._differ, live)
 
     def plan(self, differences: Sequence[Difference]) -> Properties:
         """Return all properties, with the live values of `differences` and of their dependent fields."""
+        # A path can lead into a document that the file declares as JSON text.
         target = self._declared
-        for path in (item.path[:n] for item in differences for n in range(1, len(item.path))):
-            target = replace_value(target, path, try_parse_json(get_value(target, path)))
-        wanted, paths = target, dict[Path, None]()
         for difference in differences:
-            path, value = self._locate(difference)
-            wanted = replace_element(self._type, wanted, path, value)
-            paths[path[:-1] if has_elements(get_property(self._type, path[:-1])) else path] = None
-        for path in list(paths):
-            for other, value in self._iter_dependents(path, wanted):
-                wanted, paths[other] = replace_value(wanted, other, value), None
-        for path in paths:
-            prop, value = get_property(self._type, path), get_value(wanted, path)
-            value = value if value is ABSENT else self.merge(prop, get_value(target, path), value)
-            target = self._prune(replace_value(target, path, value), path)
+            for parent in _list_parents(difference.path):
+                target = replace_value(target, parent, try_parse_json(get_value(target, parent)))
+
+        wanted, changed_paths = self._insert_live_values(target, differences)
+        for path in changed_paths:
+            value = get_value(wanted, path)
+            if value is not ABSENT:
+                value = self.merge(get_property(self._type, path), get_value(target, path), value)
+            target = replace_value(target, path, value)
+            target = self._prune(target, path)
         return target
 
+    def _insert_live_values(
+        self, properties: Properties, differences: Sequence[Difference]
+    ) -> tuple[Properties, list[Path]]:
+        """Return the properties with the live values, and the changed paths."""
+        paths = []
+        for difference in differences:
+            path, value = self._locate(difference)
+            properties = replace_element(self._type, properties, path, value)
+            if has_elements(get_property(self._type, path[:-1])):
+                paths.append(path[:-1])
+            else:
+                paths.append(path)
+
+        dependent_paths = []
+        for path in dict.fromkeys(paths):
+            for dependent_path, value in self._iter_dependents(path, properties):
+                properties = replace_value(properties, dependent_path, value)
+                dependent_paths.append(dependent_path)
+        return properties, list(dict.fromkeys(paths + dependent_paths))
+
     def _locate(self, difference: Difference) -> tuple[Path, Any]:
-        """Return what to set. A block that the file or AWS lacks is added or removed as a whole."""
-        path, live = difference.path, (difference.unhashed or difference).live
+        """Return the path to set, and its value. A block that the file or AWS lacks is set as a whole."""
+        path = difference.path
+        live = (difference.unhashed or difference).live
         parent = get_property(self._type, path[:-1])
         if has_elements(parent):
-            return path, to_declared_value(parent.element, live) if isinstance(live, Mapping) else live
-        unset = find_unset_block(self._type, self._live, path)
-        for block in (path[:length] for length in range(1, len(path)) if not parent.shape.is_map):
-            if block == unset or get_value(self._declared, block) is ABSENT:
-                path, live = block, get_value(self._live, block)
-                break
+            return path, _to_declared_element(parent, live)
+
+        if not parent.shape.is_map:
+            unset_block = find_unset_block(self._type, self._live, path)
+            for block in _list_parents(difference.path):
+                if block == unset_block or get_value(self._declared, block) is ABSENT:
+                    path = block
+                    live = get_value(self._live, block)
+                    break
+
         prop = get_property(self._type, path)
         if isinstance(live, list):
             live = self._differ.remove_sibling_values(prop, get_value(self._declared, path), live)
         return path, to_declared_value(prop, live)
 
     def _iter_dependents(self, changed: Path, wanted: Properties) -> Iterator[tuple[Path, Any]]:
-        """Yield the other sides of the declared dependencies. A scan may not report them."""
+        """Yield the path and the live value of each property that must change together with `changed`.
+
+        An example is a table's `ProvisionedThroughput` for its `BillingMode`. A scan may not report it.
+        """
         spec = get_declaration(self._type)
-        for rule in spec.dependencies if spec else ():
-            on, dependents = ([tuple(text.split(".")) for text in side] for side in (rule.on, rule.paths))
-            for path in [*on, *dependents] if on and overlaps(changed, [*on, *dependents]) else ():
-                prop, declared = get_property(self._type, path), get_value(wanted, path)
-                read = get_value(self._live, path)
-                if overlaps(path, [changed]) or (read is ABSENT and (prop.never_read_back or prop.is_unread)):
+        if spec is None:
+            return
+        for rule in spec.dependencies:
+            paths = [tuple(text.split(".")) for text in (*rule.on, *rule.paths)]
+            if not rule.on or not overlaps(changed, paths):
+                continue
+            for path in paths:
+                prop = get_property(self._type, path)
+                live = get_value(self._live, path)
+                is_unreadable = live is ABSENT and (prop.never_read_back or prop.is_unread)
+                if is_unreadable or overlaps(path, [changed]):
                     continue
-                live = to_declared_value(prop, read)
-                is_implied = rule.value is UNKNOWN or live == prop.get_default(self._live, self._live)
-                if not (is_implied if declared is ABSENT else normalize(declared) == normalize(read)):
-                    yield path, live
+
+                declared = get_value(wanted, path)
+                value = to_declared_value(prop, live)
+                if declared is ABSENT:
+                    is_current = rule.value is UNKNOWN or value == prop.get_default(self._live, self._live)
+                else:
+                    is_current = normalize(declared) == normalize(live)
+                if not is_current:
+                    yield path, value
 
     def merge(self, prop: PropertyContext, declared: Any, live: Any) -> Any:
         """Return the live value, with the declared form of each part that means the same."""
         if declared is ABSENT or declared == live:
             return live
         if prop.is_document or isinstance(declared, Mapping) or isinstance(live, Mapping):
-            declared, live = try_parse_json(declared), try_parse_json(live)
+            declared = try_parse_json(declared)
+            live = try_parse_json(live)
         if isinstance(declared, Mapping) and isinstance(live, Mapping):
-            kept = {
-                key: item
-                for key, item in declared.items()
-                if key in live or self._survives(prop.get_child(key), item)
-            }
-            return kept | {k: self.merge(prop.get_child(k), kept.get(k, ABSENT), v) for k, v in live.items()}
+            return self._merge_maps(prop, declared, live)
         if isinstance(declared, list) and isinstance(live, list):
             return self._merge_lists(prop, declared, live)
         if prop.free and (isinstance(declared, list) or isinstance(live, list)):
             # In a policy, a value and a list with only that value are the same.
-            items = self._merge_lists(prop, *(v if isinstance(v, list) else [v] for v in (declared, live)))
-            return items if isinstance(declared, list) or len(items) != 1 else items[0]
-        return declared if self._is_same(prop, declared, live) else live
+            items = self._merge_lists(prop, wrap_in_list(declared), wrap_in_list(live))
+            if isinstance(declared, list) or len(items) != 1:
+                return items
+            return items[0]
+        if self._is_same(prop, declared, live):
+            return declared
+        return live
 
     def _merge_lists(self, prop: PropertyContext, declared: list[Any], live: list[Any]) -> list[Any]:
-        element, items = prop.element, list(live)
+        element = prop.element
         pairs = pair_elements(declared, live, lambda old, new: self._is_same(element, old, new))
-        for before, after in pairs.items():
-            old, new = declared[before], live[after]
-            items[after] = old if self._is_same(element, old, new) else self.merge(element, old, new)
-        in_file_order = [
-            items[n] for n in (*pairs.values(), *sorted({*range(len(live))} - {*pairs.values()}))
-        ]
-        is_unordered = has_elements(prop) or self._differ.is_equivalent(prop, items, in_file_order)
-        return in_file_order if is_unordered or self._is_in_policy(prop) else items
+        in_live_order = list(live)
+        for declared_index, live_index in pairs.items():
+            old = declared[declared_index]
+            new = live[live_index]
+            if self._is_same(element, old, new):
+                in_live_order[live_index] = old
+            else:
+                in_live_order[live_index] = self.merge(element, old, new)
+
+        paired = list(pairs.values())
+        added = [index for index in range(len(live)) if index not in paired]
+        in_file_order = [in_live_order[index] for index in paired + added]
+
+        is_unordered = has_elements(prop) or self._differ.is_equivalent(prop, in_live_order, in_file_order)
+        if is_unordered or self._is_in_policy(prop):
+            return in_file_order
+        return in_live_order
+
+    def _merge_maps(self, prop: PropertyContext, declared: Properties, live: Properties) -> Properties:
+        merged = {}
+        for key, value in declared.items():
+            if key in live or self._stays_declared(prop.get_child(key), value):
+                merged[key] = value
+        for key, value in live.items():
+            merged[key] = self.merge(prop.get_child(key), declared.get(key, ABSENT), value)
+        return merged
 
     def _is_in_policy(self, prop: PropertyContext) -> bool:
         return prop.free and any("Polic" in step for step in prop.pattern)
 
     def _is_same(self, prop: PropertyContext, declared: Any, live: Any) -> bool:
+        """Return whether a declared value means the same as the live one, so that it need not change."""
         if self._is_in_policy(prop) and not isinstance(declared, Mapping | list):
-            account = _ACCOUNT_PRINCIPAL.fullmatch(str(live))
-            if normalize(declared) in (normalize(live), account and account[1]):
+            # IAM stores the principal `123456789012` as the ARN of that account's root.
+            account = _get_principal_account(live)
+            if normalize(declared) in (normalize(live), account):
                 return True
-        declared = map_leaves(declared, lambda leaf: UNKNOWN if is_hidden(leaf) else leaf)
+
+        declared = map_leaves(declared, _replace_hidden)
         is_equivalent = self._differ.is_equivalent(prop, declared, live)
         return is_equivalent and not any(self._finder.find_inside(prop, declared, live))
 
-    def _survives(self, prop: PropertyContext, declared: Any) -> bool:
+    def _stays_declared(self, prop: PropertyContext, declared: Any) -> bool:
         """Return whether a declared field stays although the live value lacks it."""
         if prop.never_read_back or prop.is_unread or prop.is_unknown:
             return True
-        return not prop.free and (
-            to_declared_value(prop, declared) is ABSENT
-            or normalize(declared) == normalize(prop.get_default())
-        )
+        if prop.free:
+            return False
+        is_unset = to_declared_value(prop, declared) is ABSENT
+        return is_unset or normalize(declared) == normalize(prop.get_default())
 
     def _prune(self, target: Properties, path: Path) -> Properties:
         """Remove the lists and maps around `path` that have lost their last member."""
-        for parent in (path[:length] for length in range(len(path), 0, -1)):
-            prop, value = get_property(self._type, parent), get_value(target, parent)
-            is_emptied = value in ([], {}) and value != get_value(self._declared, parent)
-            if is_emptied and (parent != path or to_declared_value(prop, value) is ABSENT):
-                target = target if prop.shape.required else replace_value(target, parent, ABSENT)
+        for length in range(len(path), 0, -1):
+            block = path[:length]
+            prop = get_property(self._type, block)
+            value = get_value(target, block)
+            is_emptied = value in ([], {}) and value != get_value(self._declared, block)
+            if not is_emptied or prop.shape.required:
+                continue
+            is_empty_setting = block == path and to_declared_value(prop, value) is not ABSENT
+            if not is_empty_setting:
+                target = replace_value(target, block, ABSENT)
         return target
+
+
+def _get_principal_account(principal: Any) -> str | None:
+    if match := _ACCOUNT_PRINCIPAL.fullmatch(str(principal)):
+        return match[1]
+    return None
+
+
+def _replace_hidden(leaf: Any) -> Any:
+    """Return UNKNOWN, which matches any live value, for a secret or an unresolved value."""
+    if is_hidden(leaf):
+        return UNKNOWN
+    return leaf
