@@ -22,7 +22,8 @@ from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
 from driftwarden.keep.identifiers import DISTINCTIVE
-from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value, wrap_in_list
+from driftwarden.keep.pairing import wrap_in_list
+from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH

@@ -24,10 +24,10 @@ from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.identifiers import list_inputs
+from driftwarden.keep.pairing import normalize, pair_elements
 from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import Edit, TemplateText
-from driftwarden.keep.values import normalize, pair_elements
 from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text

@@ -14,21 +14,26 @@ import re
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import IntEnum, auto
 from functools import cached_property
 from typing import Any, Final
 
-from driftwarden.compare.lossy_text import decode_base64_text
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_fields, iter_strings
-from driftwarden.core.unknown_values import UNKNOWN_PATTERN, is_hidden
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.second_stack import (
+    SECOND_VALUE,
+    SETTING,
+    count_texts,
+    create_second_stack,
+)
 from driftwarden.resources.schema import get_schema
 from driftwarden.secrets.entropy import is_opaque
-from driftwarden.state.template.evaluator import Evaluator, list_variables
+from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 
 DISTINCTIVE: Final = re.compile(r"(?!(db\.|cache\.)?[a-z]+\d[\w-]*\.\w+$)((?=.*[-_.:/@\d])\S{6,}|\w{8,})")
@@ -38,15 +43,9 @@ It rejects a short word such as `prod`, a phrase, and a choice such as `t3.micro
 """
 _ATTRIBUTE: Final = re.compile(r"(?=.*\d).{12}")
 """Texts that may contain an attribute or an export, such as an ARN. Reading those takes requests."""
-SECOND_VALUE: Final = re.compile(r"Second\w+")
-"""The names, ids, imports and parameter values that the second stack is given."""
-_SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
-"""Matches a command or an assignment. A short name can be valid Base64 by chance, but decodes to neither."""
 _MIN_STACK_NAME_LENGTH: Final = 6
 _UNKNOWN_CONDITION: Final = "(unknown)"
 """The condition of an expression that may fail in another stack. No resource has it, so none may use that."""
-SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
-"""Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
 AWS_TERMS: Final = re.compile(
     r"^[a-z\d-]+:[A-Z*][\w*]*$|^[a-z.-]+\.amazonaws\.com$|arn:[\w-]+:\w+:(:aws:.*)?"
 )
@@ -299,56 +298,3 @@ def _iter_lookups(node: Any, condition: str | None, parameters: Container[str]) 
 def _uses_only_parameters(text: str, parameters: Container[str]) -> bool:
     """Return whether each variable of an `Fn::Sub` is a parameter, or a pseudo parameter."""
     return all(name in parameters or "::" in name for name in list_variables(text))
-
-
-def create_second_stack(draft: Draft) -> Evaluator:
-    """Return an evaluator of the file with another name, account, region, ids, imports and parameters.
-
-    Its conditions have this stack's results, because the edit is in the branches that this stack takes.
-    """
-    region = "eu-west-1"
-    if draft.stack.inputs.pseudo_parameters["AWS::Region"] == region:
-        region = "us-east-1"
-    stack_id = f"arn:aws:cloudformation:{region}:999999999999:stack/SecondStack/id"
-    parameters = {name: _invent_parameter_value(draft, name) for name in draft.source.parameters}
-    inputs = replace(
-        draft.stack.inputs, stack_id=stack_id, parameters=parameters, resolved_parameters=parameters
-    )
-
-    conditions = {name: draft.evaluator.evaluate_condition(name) is True for name in draft.source.conditions}
-    template = replace(draft.source, conditions=conditions)
-    return Evaluator(template, inputs, _invent_id, _invent_id)
-
-
-def _invent_parameter_value(draft: Draft, name: str) -> str:
-    """Return another value for a parameter. A list keeps its length, and a setting such as `30` stays."""
-    current = list(iter_strings(draft.evaluator.parameters[name]))
-    allowed = iter_strings(draft.source.parameters[name].get("AllowedValues"))
-    least_used = min(allowed, key=current.count, default=f"Second{name}")
-
-    elements = []
-    for text in current:
-        if SETTING.fullmatch(text):
-            elements.append(text)
-        else:
-            elements.append(least_used)
-    return ",".join(elements)
-
-
-def _invent_id(*names: str) -> str:
-    return f"Second{abs(hash(names))}"
-
-
-def count_texts(stack: Evaluator, logical_id: str) -> Counter[str]:
-    """Count the strings in a resource's properties, and keys such as `kubernetes.io/cluster/shop`."""
-    values = stack.evaluate(stack.template.resources[logical_id].get("Properties"))
-    keys = (key for key, _ in iter_fields(values) if not key.isalnum())
-    return Counter(UNKNOWN_PATTERN.sub("", _decode_script(text)) for text in (*iter_strings(values), *keys))
-
-
-def _decode_script(text: str) -> str:
-    """Return the script that a Base64 text such as `UserData` encodes, or else the text itself."""
-    script = decode_base64_text(text)
-    if _SCRIPT.search(script):
-        return script
-    return text

@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.keep.eligibility import build_secret_refusal
+from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.values import normalize
 from driftwarden.secrets import MASK
 from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.state.template.parser import has_no_echo

@@ -13,63 +13,45 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Any
 
-from driftwarden.compare.elements import get_element, get_property, iter_differing_elements, unwrap_pair
-from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.compare.validation import list_template_violations
-from driftwarden.core.formatting.names import join_names
+from driftwarden.compare.elements import get_element, iter_differing_elements, unwrap_pair
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind
-from driftwarden.core.property_paths import get_value, is_within, iter_leaves, overlaps
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.keep.adoption import AdoptionChecker
-from driftwarden.keep.changes import Action, ResourceChange, allows_replacement, requires_replacement
+from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.keep.checks import (
+    PropertyLocation,
+    build_sharing_refusal,
+    check_anchors,
+    check_directly_declared,
+    check_schema,
+    check_side_effects,
+    check_update,
+    format_template_paths,
+)
 from driftwarden.keep.declarations import DeclarationComparer
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.eligibility import (
     Candidate,
-    build_replacement_refusal,
     build_secret_refusal,
     check_variables,
 )
 from driftwarden.keep.expressions import ExpressionEditor
 from driftwarden.keep.identifiers import StackIdentifiers
+from driftwarden.keep.pairing import normalize
 from driftwarden.keep.references import ReferenceBuilder
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.sam import SamSource, is_sam
-from driftwarden.keep.text import Edit
-from driftwarden.keep.values import ValuePlanner, normalize
-from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import get_schema
+from driftwarden.keep.values import ValuePlanner
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.parser import TemplateError
 from driftwarden.state.template.unknowns import fill_unknowns
-
-_MAX_NAMES: Final = 5
-_SHARED_SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Rules")
-_INDEX_NOTE: Final = (
-    "An ordinary update of {name} can fail, because the index exists. Use a drift-aware change set."
-)
-
-
-_DERIVED_BY_SAM: Final = {"Tags": "Tags", "TracingConfig": "ManagedPolicyArns"}
-"""For a property of a resource, the one that SAM changes in the resources around it, such as its role."""
-
-
-class PropertyLocation(NamedTuple):
-    """A path in the properties of one resource."""
-
-    logical_id: str
-    path: Path
-
-    @property
-    def template_path(self) -> Path:
-        """The path from the root of the template."""
-        return ("Resources", self.logical_id, "Properties", *self.path)
 
 
 class Patcher:
@@ -332,140 +314,10 @@ class Patcher:
         return self._adoption.is_declared(result, difference, record)
 
 
-def check_directly_declared(record: ResourceState, item: Candidate) -> None:
-    """Refuse a property whose value comes from AWS or from another property, such as a document in S3."""
-    name = str(item.difference.path[0])
-    is_declared = name in record.properties
-    prop = get_property(record.resource_type, (name,))
-    if prop.declaration.element_key and not is_declared and prop.get_default(resource={}) not in (ABSENT, []):
-        # For example, the reader omits a security group's default outbound rule while no rule is declared.
-        raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
-
-    rules = get_type_rules(record.resource_type)
-    sources = [rules.alternates.get(name), rules.substitutions.get(name)]
-    spec = get_declaration(record.resource_type)
-    if spec and not is_declared:
-        for expansion in spec.expansions:
-            if name in expansion.targets:
-                sources += expansion.sources
-
-    for source in sources:
-        if source and record.properties.get(source):
-            raise Refusal(
-                f"The file defines the value through {source}", "Edit that property or its document"
-            )
-
-
-def check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
-    """Refuse if a YAML anchor also changes what only other stacks read, such as another mapping entry."""
-    edited = []
-    for edit in edits:
-        adds_or_removes = edit.mode == "insert" or edit.value is ABSENT
-        if adds_or_removes and isinstance(edit.path[-1], int):
-            edited.append(edit.path[:-1])  # The other elements of the list move.
-        else:
-            edited.append(edit.path)
-
-    changed = _list_changed_leaves(before.source.document, after.source.document)
-    side_effects = [path for path in changed if not overlaps(path, edited)]
-    if shared := [path for path in side_effects if path[0] in _SHARED_SECTIONS or "Fn::If" in path]:
-        raise build_sharing_refusal(shared)
-
-
-def check_update(record: ResourceState, target: Properties, source: SourceKind) -> list[str]:
-    """Refuse a replacement, and return the warnings about the update."""
-    paths = _list_changed_leaves(normalize(record.properties), normalize(target))
-    if requires_replacement(record.resource_type, paths, source):
-        raise build_replacement_refusal()
-
-    name = record.logical_id
-    notes = []
-    if allows_replacement(record.resource_type, paths):
-        notes.append(f"Some changes of this property replace {name}. Review a change set before you deploy.")
-    if any(path[0] == "GlobalSecondaryIndexes" and path[-1] == "IndexName" for path in paths):
-        notes.append(_INDEX_NOTE.format(name=name))
-    return notes
-
-
-def check_schema(before: ResourceState, after: ResourceState) -> None:
-    """Refuse a violation of the registry schema, unless the resource had it before."""
-    schema = get_schema(before.resource_type)
-    if schema is None:
-        return
-    old = list_template_violations(schema, before.properties)
-    new = list_template_violations(schema, after.properties)
-    for violation in new:
-        if new.count(violation) > old.count(violation):
-            raise Refusal(f"The patch would violate the registry schema: {violation}")
-
-
-def check_side_effects(before: Draft, after: Draft, edited: Sequence[PropertyLocation]) -> list[str]:
-    """Refuse if anything but `edited` changes. What SAM derives from those only gets a note."""
-    edited_paths = [location.template_path for location in edited]
-    side_effects = [path for path in before.list_changes(after) if not overlaps(path, edited_paths)]
-
-    generated = [name for name in after.template.resources if name not in after.source.resources]
-    added = [name for name in generated if name not in before.template.resources]
-    for location in edited:
-        owner = location.logical_id
-        if any(name.startswith(f"{owner}Version") for name in added):
-            reason = f"{owner} has AutoPublishAlias, so a deploy would move its alias to a new version"
-            raise Refusal(reason, "If the alias should get this value too, edit the file by hand")
-
-    derived = _list_derived_paths(edited, generated)
-    if unexpected := [path for path in side_effects if not is_within(path, derived)]:
-        raise build_sharing_refusal(unexpected)
-    if side_effects:
-        return [f"SAM also updates {format_template_paths(side_effects)}."]
-    return []
-
-
-def _list_derived_paths(edited: Sequence[PropertyLocation], generated: Sequence[str]) -> list[Path]:
-    """Return the properties of the generated resources that SAM derives from the edited ones."""
-    paths: list[Path] = []
-    for location in edited:
-        derived_property = _DERIVED_BY_SAM.get(str(location.path[0]))
-        if derived_property is None:
-            continue
-        for name in generated:
-            if name != location.logical_id and name.startswith(location.logical_id):
-                paths.append(("Resources", name, "Properties", derived_property))
-    return paths
-
-
-def _list_changed_leaves(old: Any, new: Any) -> list[Path]:
-    on_one_side = set(iter_leaves(old)) ^ set(iter_leaves(new))
-    return sorted({path for path, _ in on_one_side}, key=str)
-
-
-def format_template_paths(paths: Sequence[Path]) -> str:
-    """Name places in a template, such as `Queue:DelaySeconds`, `Mappings.Stages.test` and `Outputs.Url`."""
-    names = []
-    for path in paths:
-        match path:
-            case (_, logical_id, "Properties", *property_path):
-                names.append(f"{logical_id}:{format_path(tuple(property_path))}")
-            case ("Mappings", *_):
-                names.append(format_path(path[:3]))
-            case _:
-                names.append(format_path(path[:2]))
-    return join_names(list(dict.fromkeys(names)), _MAX_NAMES)
-
-
 def _get_expression(draft: Draft, location: PropertyLocation) -> Any:
     """Return the unresolved value of a property after the SAM transform."""
     resource = draft.template.resources[location.logical_id]
     return unwrap_pair(get_element(resource["Type"], resource.get("Properties"), location.path))
-
-
-def build_sharing_refusal(paths: Sequence[Path]) -> Refusal:
-    """Return the refusal of a patch that would also change the values at `paths`."""
-    reason = (
-        f"The parameter, mapping entry, anchor or SAM property also supplies {format_template_paths(paths)}"
-    )
-    return Refusal(
-        reason, "Give this resource a value of its own, or make the same edit to the others", paths
-    )
 
 
 def _build_dependency_refusal(other: Candidate) -> Refusal:

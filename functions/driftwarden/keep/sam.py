@@ -18,8 +18,8 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value, iter_nodes
+from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
 from driftwarden.keep.refusal import Refusal
-from driftwarden.keep.values import normalize, pair_elements, wrap_in_list
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.state.template.inputs import StackInputs
 from driftwarden.state.template.parser import Template, TemplateError, parse_template

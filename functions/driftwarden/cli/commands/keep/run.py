@@ -29,12 +29,12 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.text_files import encode_like, read_text
 from driftwarden.keep.advice import is_generated, read_source_lines
 from driftwarden.keep.declarations import register_no_echo
+from driftwarden.keep.diff import format_diff
 from driftwarden.keep.report import (
     KeepReport,
     KeepResult,
     Status,
     advise_program,
-    format_diff,
     patch_template,
 )
 from driftwarden.reports.display import format_resource

@@ -1,0 +1,113 @@
+"""Show a patch as a unified diff without secrets.
+
+The lines around a change can contain a password. So both versions of the file are masked before they are
+compared. For `MasterUserPassword: !Ref Secret`, that masks the `Default` of the parameter `Secret`.
+"""
+
+from __future__ import annotations
+
+import difflib
+from typing import Any, Final
+
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import Path
+from driftwarden.core.property_paths import iter_leaves
+from driftwarden.keep.text import TemplateText
+from driftwarden.secrets import MASK, Redactor
+from driftwarden.secrets.credentials import mask_credentials
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.patterns import mask_yaml_credentials
+from driftwarden.state.template.evaluator import list_variables
+from driftwarden.state.template.parser import Template, has_no_echo, parse_template
+
+_PARAMETER_VALUES: Final = (("Default",), ("AllowedValues",))
+
+
+def format_diff(name: str, before: str, after: str, redactor: Redactor) -> str:
+    """Return the unified diff of two templates, with secrets masked and control characters escaped."""
+    old_lines = _split_lines(_mask_template(before, redactor))
+    new_lines = _split_lines(_mask_template(after, redactor))
+
+    output = []
+    for line in difflib.unified_diff(old_lines, new_lines, name, name):
+        output.append(line)
+        if not line.endswith("\n"):
+            output.append("\n\\ No newline at end of file\n")
+    return "".join(output)
+
+
+def _split_lines(text: str) -> list[str]:
+    """Return the lines with their ends. Unlike `str.splitlines`, split only at LF, as `patch` does."""
+    *complete, rest = text.split("\n")
+    lines = [f"{line}\n" for line in complete]
+    if rest:
+        lines.append(rest)
+    return lines
+
+
+def _mask_template(text: str, redactor: Redactor) -> str:
+    paths = _list_secret_paths(parse_template(text), redactor)
+    masked = TemplateText(text).mask(paths, MASK)
+    return "\n".join(_mask_line(line, redactor) for line in masked.split("\n"))
+
+
+def _mask_line(line: str, redactor: Redactor) -> str:
+    code, mark, comment = redactor.redact_text(line.removesuffix("\r")).partition("#")
+    # The line break makes the comment count as YAML, not as prose.
+    masked = code + mark + mask_yaml_credentials(f"{comment}\n")[:-1]
+
+    # Tabs and line ends stay, so that `patch` can apply the diff.
+    escaped = "\t".join(escape_controls(part) for part in masked.split("\t"))
+    if line.endswith("\r"):
+        return escaped + "\r"
+    return escaped
+
+
+def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
+    """Return the secret scalars, including the defaults and mapping entries that supply one in any stack."""
+    masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
+    leaves = list(iter_leaves(template.document))
+
+    paths = []
+    source_names = {name for name, item in template.parameters.items() if has_no_echo(item)}
+    for path, value in leaves:
+        if get_nested_value(masked, path) != value or _is_credential(template, path, value):
+            source_names.add(str(value))
+            source_names.update(list_variables(str(value)))
+            if not _is_name_in_function(path):
+                paths.append(path)
+
+    return paths + [path for path, _ in leaves if _supplies_secret(path, source_names)]
+
+
+def _is_credential(template: Template, path: Path, value: Any) -> bool:
+    """Return whether a scalar is a credential, judging by the parameter or property that it belongs to."""
+    declaration_path = path[:2]  # Such as `Resources.Database`.
+    if _is_parameter_value(path):
+        names = declaration_path[1:]
+    else:
+        property_path = path[3:]
+        names = tuple(step for step in property_path if step != "Ref" and not str(step).startswith("Fn::"))
+    type_name = str(get_nested_value(template.document, (*declaration_path, "Type")))
+    return bool(mask_credentials(value, names, type_name, lambda _: MASK) != value)
+
+
+def _is_name_in_function(path: Path) -> bool:
+    """Return whether a scalar only names something, such as a parameter or a condition."""
+    is_condition = path[-2:] == ("Fn::If", 0)
+    return is_condition or any(step in ("Ref", "Fn::GetAtt", "Fn::FindInMap") for step in path)
+
+
+def _supplies_secret(path: Path, source_names: set[str]) -> bool:
+    """Return whether a scalar is the value of a parameter or mapping entry that a secret refers to."""
+    if _is_parameter_value(path):
+        return path[1] in source_names
+    if path[0] == "Mappings":
+        # In `Mappings.Stages.prod.Password`, the key `prod` differs between stacks, so any key counts.
+        mapping_and_entry = {*path[1:2], *path[3:4]}
+        return mapping_and_entry <= source_names
+    return False
+
+
+def _is_parameter_value(path: Path) -> bool:
+    return path[0] == "Parameters" and path[2:3] in _PARAMETER_VALUES

@@ -1,0 +1,107 @@
+"""Match the elements of an old list with those of a new one, so that a patch changes only what differs.
+
+For example, a policy statement that gained an action is paired with its old version. The patch then adds one
+line to it, and keeps its references and comments.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable, Mapping, Sequence
+from itertools import product
+from typing import Any, Final
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.core.keyed_lists import get_element_name
+from driftwarden.core.model import Path
+from driftwarden.core.property_paths import iter_leaves
+from driftwarden.state.template.functions import to_text
+
+_MIN_SIMILARITY: Final = 0.5
+"""The share of equal values from which two elements count as versions of the same one."""
+_SAME_NAME: Final = 2.0
+"""The similarity of two elements with the same name, which is greater than any share."""
+
+
+def wrap_in_list(value: Any) -> list[Any]:
+    """Return a list as it is, and any other value as the only element of a list."""
+    if isinstance(value, list):
+        return value
+    return [value]
+
+
+def normalize(value: Any) -> Any:
+    """Return a value in a form in which `30` equals `"30"`, and a JSON text equals its document."""
+    value = try_parse_json(value)
+    if isinstance(value, Mapping):
+        return {key: normalize(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(normalize, value))
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)
+    if not isinstance(value, int | float):
+        return value
+    return to_text(value)
+
+
+def pair_elements(
+    old: Sequence[Any], new: Sequence[Any], is_same: Callable[[Any, Any], bool] = operator.eq
+) -> dict[int, int]:
+    """Return, by old index, the new index of each list element that stays the same or is only changed.
+
+    Equal elements are paired first, then those that `is_same` accepts, and then the most similar ones.
+    """
+    pairs: dict[int, int] = {}
+
+    def is_unpaired(old_index: int, new_index: int) -> bool:
+        return old_index not in pairs and new_index not in pairs.values()
+
+    combinations = list(product(range(len(old)), range(len(new))))
+    for matches in (operator.eq, is_same):
+        for old_index, new_index in combinations:
+            if is_unpaired(old_index, new_index) and matches(old[old_index], new[new_index]):
+                pairs[old_index] = new_index
+
+    similarities = {}
+    for old_index, new_index in combinations:
+        if is_unpaired(old_index, new_index):
+            similarities[old_index, new_index] = _rate_similarity(old[old_index], new[new_index])
+
+    most_similar_first = sorted(similarities, key=lambda indexes: similarities[indexes], reverse=True)
+    for old_index, new_index in most_similar_first:
+        if similarities[old_index, new_index] >= _MIN_SIMILARITY and is_unpaired(old_index, new_index):
+            pairs[old_index] = new_index
+    return dict(sorted(pairs.items()))
+
+
+def _rate_similarity(old: Any, new: Any) -> float:
+    are_scalars = not isinstance(old, Mapping | list) and not isinstance(new, Mapping | list)
+    if are_scalars:
+        return _MIN_SIMILARITY
+    are_maps = isinstance(old, Mapping) and isinstance(new, Mapping)
+    if not are_maps or not old or not new:
+        return 0
+
+    name = get_element_name(old)
+    if name and name == get_element_name(new):
+        return _SAME_NAME
+
+    old_leaves = _collect_leaves(old)
+    new_leaves = _collect_leaves(new)
+    smaller_size = min(len(old_leaves), len(new_leaves))
+    share = len(old_leaves & new_leaves) / max(smaller_size, 1)
+
+    # An unnamed element with the same fields, such as a target, is changed even if all of its values are.
+    is_policy_statement = "Effect" in old
+    if old.keys() == new.keys() and not name and not is_policy_statement:
+        return max(share, _MIN_SIMILARITY)
+    return share
+
+
+def _collect_leaves(element: Any) -> set[tuple[Path, Any]]:
+    """Return each scalar with its path. The paths have no list indexes, so that order does not count."""
+    leaves: set[tuple[Path, Any]] = set()
+    for path, leaf in iter_leaves(normalize(element)):
+        keys = tuple(step for step in path if isinstance(step, str))
+        leaves.add((keys, leaf))
+    return leaves
