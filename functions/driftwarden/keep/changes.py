@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from typing import Final
 
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import Path, ResourceState, SourceKind
@@ -12,6 +13,8 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
+
+WHOLE_RESOURCE: Final[Path] = ()
 
 
 class Action(Enum):
@@ -32,7 +35,7 @@ class ResourceChange:
     Attributes:
         record: The resource as the new template declares it. None if it leaves the stack.
         paths: Where the properties change, with list indexes.
-        undetermined: Why it is unknown whether a path changes. The empty path is the whole resource.
+        undetermined: Why it is unknown whether a path changes, or whether the `WHOLE_RESOURCE` remains.
         cause: What updates the resource if no property changes, such as `the stack's tags`.
         may_replace: Whether an update could turn out to be a replacement.
     """

@@ -1,6 +1,8 @@
 """Read a cloud assembly or a template file. Both are untrusted, and error messages never quote them.
 
-The format is that of the package `@aws-cdk/cloud-assembly-schema`.
+A cloud assembly is the directory that `cdk synth` writes, such as `cdk.out`. Its `manifest.json` lists
+artifacts: stacks, lists of files to upload, and a nested assembly for each stage. The format is that of the
+package `@aws-cdk/cloud-assembly-schema`.
 """
 
 from __future__ import annotations
@@ -55,7 +57,9 @@ class _Artifact(LenientModel):
     def _skip_other_types(cls, value: Any) -> Any:
         """Ignore the fields of other artifact types, where the same names can have other shapes."""
         kind = get_value(value, ("type",))
-        return {"type": kind} if isinstance(kind, str) and kind not in (_STACK, _ASSETS, _ASSEMBLY) else value
+        if isinstance(kind, str) and kind not in (_STACK, _ASSETS, _ASSEMBLY):
+            return {"type": kind}
+        return value
 
 
 class _Manifest(LenientModel):
@@ -96,7 +100,9 @@ class _Directory:
             return model.model_validate_json(_read_text(path))
         except ValidationError as error:
             location = ".".join(map(str, error.errors(include_input=False)[0]["loc"]))
-            problem = f"has an invalid {format_untrusted(location)}" if location else "is not a JSON object"
+            problem = "is not a JSON object"
+            if location:
+                problem = f"has an invalid {format_untrusted(location)}"
             raise StateUnreadable(f"{format_untrusted(path)} {problem}. Run `cdk synth` again.") from None
 
     def read_stack(self, path: Path) -> NewStack:
@@ -112,15 +118,27 @@ class _Directory:
         )
 
     def find_nested(self, parent: Template, logical_id: str, url: str) -> NewStack | None:
-        # Only the CDK CLI asks for the metadata, and `aws cloudformation package` accepts a local path.
+        # Only the CDK CLI asks for the metadata.
         name = get_value(parent.resources[logical_id], ("Metadata", "aws:asset:path"))
         if not isinstance(name, str):
-            uploaded = (path for key, path in self.assets.items() if url.endswith(f"/{key}"))
-            name = next(uploaded, "" if "://" in url or "{{" in url else url)
-        return self.read_stack(self.locate(name)) if name else None
+            name = self._find_template_name(url)
+        if not name:
+            return None
+        return self.read_stack(self.locate(name))
+
+    def _find_template_name(self, url: str) -> str | None:
+        """Return the local file that a nested stack's `TemplateURL` stands for, if there is one."""
+        for key, name in self.assets.items():
+            if url.endswith(f"/{key}"):
+                return name
+        if "://" in url or "{{" in url:
+            return None
+        return url  # `aws cloudformation package` accepts a local path.
 
     def find_asset(self, key: str) -> Path | None:
-        return self.locate(self.assets[key]) if key in self.assets else None
+        if key not in self.assets:
+            return None
+        return self.locate(self.assets[key])
 
 
 def read_template_file(path: Path) -> NewStack:
@@ -140,7 +158,9 @@ def read_assembly(path: Path) -> list[NewStack]:
         raise StateUnreadable(
             f"{format_untrusted(path)} has no manifest.json. Name the directory that `cdk synth` writes."
         )
-    directories, stacks = [root], list[NewStack]()
+
+    directories = [root]  # The loop appends the nested assemblies.
+    stacks = list[NewStack]()
     for current in directories:
         directory = _Directory(root=root, path=current)
         manifest = directory.read_model("manifest.json", _Manifest)
@@ -157,6 +177,7 @@ def read_assembly(path: Path) -> list[NewStack]:
                         f"{format_untrusted(path)} has repeated or too many nested assemblies."
                     )
                 directories.append(nested)
+
     if not stacks:
         raise StateUnreadable(f"{format_untrusted(path)} contains no stacks.")
     return stacks
@@ -170,17 +191,19 @@ def select_new_stacks(stacks: Sequence[NewStack], patterns: Sequence[str]) -> li
     """
     selected = set[str]()
     for pattern in patterns or ["*"]:
-        matches = {
-            s.display_name
-            for s in stacks
-            if fnmatchcase(s.name, pattern) or fnmatchcase(s.display_name, pattern)
-        }
+        matches = {stack.display_name for stack in stacks if _matches(stack, pattern)}
         if not matches:
             hint = suggest_names(pattern, {stack.display_name for stack in stacks}, "It has")
             raise UsageError(f"The assembly has no stack {format_untrusted(pattern)}. {hint}")
         selected |= matches
-    while more := {name for s in stacks if s.display_name in selected for name in s.dependencies} - selected:
-        selected |= more
+
+    unvisited = set(selected)
+    while unvisited:
+        name = unvisited.pop()
+        for stack in stacks:
+            if stack.display_name == name:
+                unvisited |= set(stack.dependencies) - selected
+                selected.update(stack.dependencies)
     return [stack for stack in stacks if stack.display_name in selected]
 
 
@@ -190,23 +213,25 @@ def _iter_stacks(directory: _Directory, artifacts: Mapping[str, _Artifact]) -> I
     }
     for key, display_name in names.items():
         artifact = artifacts[key]
-        properties, environment = artifact.properties, _ENVIRONMENT.fullmatch(artifact.environment)
-        if not (
-            environment and properties.template_file and STACK_NAME.fullmatch(properties.stack_name or key)
-        ):
+        properties = artifact.properties
+        stack_name = properties.stack_name or key
+        environment = _ENVIRONMENT.fullmatch(artifact.environment)
+        if not (environment and properties.template_file and STACK_NAME.fullmatch(stack_name)):
             raise StateUnreadable(
                 f"Stack {format_untrusted(key)} in {format_untrusted(directory.path)} has an invalid name, "
                 "environment or templateFile. Run `cdk synth` again."
             )
-        assets = _read_assets(
-            directory, [artifacts[name] for name in artifact.dependencies if name in artifacts]
-        )
+
+        dependencies = [artifacts[name] for name in artifact.dependencies if name in artifacts]
+        with_assets = replace(directory, assets=_read_assets(directory, dependencies))
+        stack = with_assets.read_stack(directory.locate(properties.template_file))
+        account, region = environment.groups(default="")
         yield replace(
-            replace(directory, assets=assets).read_stack(directory.locate(properties.template_file)),
-            name=properties.stack_name or key,
+            stack,
+            name=stack_name,
             display_name=display_name,
-            account=environment[1] or "",
-            region=environment[2] or "",
+            account=account,
+            region=region,
             parameters=properties.parameters,
             tags=properties.tags,
             dependencies=tuple(names[name] for name in artifact.dependencies if name in names),
@@ -214,14 +239,22 @@ def _iter_stacks(directory: _Directory, artifacts: Mapping[str, _Artifact]) -> I
 
 
 def _read_assets(directory: _Directory, dependencies: Sequence[_Artifact]) -> dict[str, str]:
-    return {
-        str(destination.get("objectKey")): str(asset.source["path"])
-        for artifact in dependencies
-        if artifact.type == _ASSETS
-        for asset in directory.read_model(artifact.properties.file, _AssetManifest).files.values()
-        for destination in asset.destinations.values()
-        if "path" in asset.source
-    }
+    """Return the relative path of each file that is uploaded for a stack, by S3 key."""
+    paths = {}
+    for artifact in dependencies:
+        if artifact.type != _ASSETS:
+            continue
+        manifest = directory.read_model(artifact.properties.file, _AssetManifest)
+        for asset in manifest.files.values():
+            if "path" not in asset.source:
+                continue
+            for destination in asset.destinations.values():
+                paths[str(destination.get("objectKey"))] = str(asset.source["path"])
+    return paths
+
+
+def _matches(stack: NewStack, pattern: str) -> bool:
+    return fnmatchcase(stack.name, pattern) or fnmatchcase(stack.display_name, pattern)
 
 
 def _read_text(path: Path) -> str:

@@ -1,4 +1,8 @@
-"""The pre-deploy check: scan the deployed stacks, then decide what a deployment does to each finding."""
+"""The pre-deploy check: scan the deployed stacks, then decide what a deployment does to each finding.
+
+Suppose that someone changed a queue's `DelaySeconds` from 1 to 9. The scan finds that edit. If the new
+template has 5, the edit is overwritten, and if it has 9, the edit is adopted. `verdicts.py` has all cases.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
 from driftwarden.core.findings import SuppressionKind
-from driftwarden.core.model import NotComparedCause, Outcome, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Outcome, Properties, StackRef, StackState
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.declarations import register_no_echo
@@ -18,7 +22,7 @@ from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import Deployment
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.predictions import build_prediction
-from driftwarden.predeploy.report import Prediction, StackPrediction, Verdict
+from driftwarden.predeploy.report import Decision, Prediction, StackPrediction, Verdict
 from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
@@ -59,31 +63,39 @@ def check_deployment(
     for new in roots.values():
         register_no_echo(new.template, new.parameters, redactor)
     scans = scan_with_details(states, clients, settings=settings, progress=progress, redactor=redactor)
+
     secrets = LiveResolver(clients, redactor)
     deployment = Deployment(
         access=AccountAccess(source=source, clients=clients, secrets=secrets, reasons=UnknownReasons()),
         roots=roots,
         states={state.ref: state for state in states},
-        live={s.report.ref: {r.record.logical_id: r.live or {} for r in s.results} for s in scans},
+        live={scan.report.ref: _get_live_properties(scan) for scan in scans},
     )
     # Every stack is evaluated before any output is built, because one can reveal another's secret.
     checks = [_StackCheck(scan, deployment) for scan in scans]
     return [check.build_result() for check in checks]
 
 
+def _get_live_properties(scan: StackScanDetails) -> dict[str, Properties]:
+    return {result.record.logical_id: result.live or {} for result in scan.results}
+
+
 class _StackCheck:
+    """The check of one stack. Its new template is evaluated only if the stack has, or may have, an edit."""
+
     def __init__(self, scan: StackScanDetails, deployment: Deployment) -> None:
         self._scan = scan
         self._deployment = deployment
         self._ref = scan.report.ref
         self._changes: Mapping[str, ResourceChange] = {}
-        self._error = ""
-        self._unchecked = [
-            resource
-            for resource in scan.report.resources
-            if get_not_compared_cause(resource) or resource.outcome is Outcome.NOT_SUPPORTED
-            if resource.resource_type != NESTED_STACK_TYPE
-        ]
+        self._error = ""  # Why the changes are unknown.
+
+        self._unchecked = []
+        for resource in scan.report.resources:
+            is_unchecked = get_not_compared_cause(resource) or resource.outcome is Outcome.NOT_SUPPORTED
+            if is_unchecked and resource.resource_type != NESTED_STACK_TYPE:
+                self._unchecked.append(resource)
+
         if scan.report.findings or self._unchecked:
             try:
                 self._changes = deployment.list_changes(self._ref)
@@ -93,14 +105,19 @@ class _StackCheck:
 
     def build_result(self) -> StackPrediction:
         redact = self._deployment.access.secrets.redactor.redact_text
-        problems, warnings = [*self._iter_stack_problems()], [*self._scan.report.warnings]
+        problems = [*self._iter_stack_problems()]
+        warnings = [*self._scan.report.warnings]
         for resource in self._unchecked:
             change = self._changes.get(resource.logical_id)
-            if change is None or not change.is_untouched:
-                is_permanent = get_not_compared_cause(resource) in (None, NotComparedCause.UNRESOLVED_TOKEN)
-                (warnings if is_permanent else problems).append(
-                    f"{format_resource(resource)} may change, but was not fully compared: {resource.reason}"
-                )
+            if change and change.is_untouched:
+                continue
+            message = f"{format_resource(resource)} may change, but was not fully compared: {resource.reason}"
+            is_permanent = get_not_compared_cause(resource) in (None, NotComparedCause.UNRESOLVED_TOKEN)
+            if is_permanent:
+                warnings.append(message)
+            else:
+                problems.append(message)
+
         return StackPrediction(
             ref=self._ref,
             predictions=tuple(sorted(self._iter_predictions(), key=lambda item: item.rank)),
@@ -115,13 +132,14 @@ class _StackCheck:
         if isinstance(scanner.resolver, LiveResolver):
             scanner.resolver.register_stack_secrets(replace(scanner.state, records=records))
         for result in self._scan.results:
-            if result.live and (record := records.get(result.record.logical_id)):
-                register_live_secrets(
-                    result.live, record, resolve_baseline(record, scanner.state, scanner.resolver)
-                )
+            record = records.get(result.record.logical_id)
+            if result.live and record:
+                baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+                register_live_secrets(result.live, record, baseline)
 
     def _iter_stack_problems(self) -> Iterator[str]:
-        state, source = self._scan.scanner.state, self._deployment.access.source
+        state = self._scan.scanner.state
+        source = self._deployment.access.source
         if state.acceptances_error:
             yield f"Accepted values were not checked: {state.acceptances_error}"
         try:
@@ -139,19 +157,24 @@ class _StackCheck:
             yield str(error)
 
     def _iter_predictions(self) -> Iterator[Prediction]:
-        scanner, find_asset = self._scan.scanner, NewStack().find_asset
+        scanner = self._scan.scanner
+        find_asset = NewStack().find_asset
         if any(change.record for change in self._changes.values()):
             find_asset = self._deployment.get_update(self._ref).new.find_asset
         rules = VerdictRules(scanner, self._changes, AdoptionChecker(scanner, self._changes, find_asset))
+
         for result in self._scan.results:
             change = self._changes.get(result.record.logical_id)
             for difference in result.differences:
-                own = result.select_copy(difference.target)
-                decision = rules.decide(own, difference) if change else (Verdict.UNDETERMINED, self._error)
+                if change:
+                    new = change.record
+                    decision = rules.decide(result.select_copy(difference.target), difference)
+                else:
+                    new = None
+                    decision = Decision(Verdict.UNDETERMINED, self._error)
+
                 suppression = difference.suppression
                 is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
                 # What another stack attaches is not an edit, so it must not fail every update.
-                if not is_foreign or decision[0] is Verdict.OVERWRITTEN:
-                    yield build_prediction(
-                        scanner, result, difference, change.record if change else None, decision
-                    )
+                if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
+                    yield build_prediction(scanner, result, difference, new, decision)

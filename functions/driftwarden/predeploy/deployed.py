@@ -1,4 +1,8 @@
-"""A deployed stack as its deployment tool sees it. Everything in which the two tools differ is here."""
+"""A deployed stack as its deployment tool, CloudFormation or cdkd, sees it.
+
+A new template refers to what is deployed, as in `!GetAtt Queue.Arn`. CloudFormation answers that from the
+deployed template and its resources, and cdkd from its state file. `DeployedStack` hides the difference.
+"""
 
 from __future__ import annotations
 
@@ -62,6 +66,11 @@ class DeployedStack(ABC):
         self.state = state
         self.access = access
 
+    @property
+    def is_cdkd(self) -> bool:
+        """Whether cdkd deploys the stack, so that there is no deployed template."""
+        return self.evaluator is None
+
     @abstractmethod
     def get_attribute(self, logical_id: str, name: str) -> Any:
         """Return a resource's attribute, or its `Ref` if `name` is ""."""
@@ -88,13 +97,21 @@ class DeployedStack(ABC):
 
     def rewrite(self, value: Any, record: ResourceState) -> Any:
         """Return a new value of `record` in the form that the tool compares with the deployed one."""
-        return map_leaves(value, lambda v: self._rewrite_text(v, record) if isinstance(v, str) else v)
+
+        def rewrite_leaf(leaf: Any) -> Any:
+            if isinstance(leaf, str):
+                return self._rewrite_text(leaf, record)
+            return leaf
+
+        return map_leaves(value, rewrite_leaf)
 
     def read_parameter(self, name: str) -> str:
         """Return the current value of a Parameter Store parameter that is not a secret, or a token."""
         resolution = self.access.secrets.resolve_token(f"{{{{resolve:ssm:{name}}}}}", self.state)
         if isinstance(resolution, ResolvedReference):
-            return SECRET if resolution.secret else resolution.text
+            if resolution.secret:
+                return SECRET
+            return resolution.text
         return mark_undetermined(self.access.reasons, f"SSM parameter {name}", resolution.reason)
 
 
@@ -110,7 +127,9 @@ class _CloudFormationStack(DeployedStack):
 
     def get_output(self, name: str) -> Any:
         output = self._loader.get_output(name)
-        return SECRET if output == MASK else output
+        if output == MASK:
+            return SECRET
+        return output
 
     def get_export(self, name: str) -> Any:
         return self._loader.get_export(name)
@@ -145,13 +164,18 @@ class _CdkdStack(DeployedStack):
 
     def __init__(self, state: StackState, access: AccountAccess, store: StateStore) -> None:
         super().__init__(state, access)
-        self._store, self._document = store, store.load_document(state.ref)
-        ref, account = state.ref, access.clients.account_id
+        self._store = store
+        self._document = store.load_document(state.ref)
+
+        ref = state.ref
+        account = access.clients.account_id
         prefix = f"arn:{get_partition(ref.region)}:cloudformation:{ref.region}:{account}:stack/{ref.name}"
         self.inputs = StackInputs(
             stack_id=f"{prefix}/{_derive_stack_id_suffix(self._document)}",
             physical_ids={name: _derive_ref(record) for name, record in state.records.items()},
         )
+
+        # A template of the recorded properties yields the attributes that the state lacks.
         resources = {
             name: {"Type": record.resource_type, "Properties": record.properties}
             for name, record in state.records.items()
@@ -160,16 +184,20 @@ class _CdkdStack(DeployedStack):
             resources=resources, parameters={}, outputs={}, conditions={}, mappings={}, document={}
         )
         self._resolver = TemplateResolver(recorded, self.inputs)
+
         self._producers: dict[StackRef, _CdkdStack] = {}
         self._cdk_storage = re.compile(
-            rf"(?<![\w.-])cdk-[a-z0-9]+-(container-)?assets-{account}-{re.escape(ref.region)}(?![\w-])"
+            rf"(?<![\w.-])cdk-[a-z0-9]+-(?P<image>container-)?assets-"
+            rf"{account}-{re.escape(ref.region)}(?![\w-])"
         )
 
     def get_attribute(self, logical_id: str, name: str) -> Any:
         attributes = self.state.records[logical_id].attributes
         value = attributes.get(name, get_value(attributes, tuple(name.split("."))))
         if isinstance(value, str | int | float | list):
-            return SECRET if value == MASK else value
+            if value == MASK:
+                return SECRET
+            return value
         return self._resolver.get_attribute(logical_id, name)
 
     def get_output(self, name: str) -> Any:
@@ -182,10 +210,9 @@ class _CdkdStack(DeployedStack):
     def get_export(self, name: str) -> Any:
         for entry in list_or_empty(self._document.get("imports")):
             match entry:
-                case {"exportName": export, "sourceStack": str(stack), "sourceRegion": str(region)} if (
-                    export == name
-                ):
-                    return self._load_producer(StackRef(stack, region)).get_output(name)
+                case {"exportName": export, "sourceStack": str(stack), "sourceRegion": str(region)}:
+                    if export == name:
+                        return self._load_producer(StackRef(stack, region)).get_output(name)
         raise ValueUnavailable("the stack did not import it from a cdkd stack before")
 
     def get_stack_output(self, reference: OutputReference) -> Any:
@@ -208,21 +235,25 @@ class _CdkdStack(DeployedStack):
             if match[0] in json.dumps(record.properties):
                 return match[0]
             value = self.read_parameter(match[0].removeprefix("{{resolve:ssm:").removesuffix("}}"))
-            return match[0] if value == SECRET else value
+            if value != SECRET:
+                return value
+            return match[0]
 
         def redirect(match: re.Match[str]) -> str:
-            return self._asset_storage.get("containerRepo" if match[1] else "assetBucket", match[0])
+            if match["image"]:
+                return self._asset_storage.get("containerRepo", match[0])
+            return self._asset_storage.get("assetBucket", match[0])
 
-        return self._cdk_storage.sub(redirect, _SSM_REFERENCE.sub(resolve, text))
+        resolved = _SSM_REFERENCE.sub(resolve, text)
+        return self._cdk_storage.sub(redirect, resolved)
 
     @cached_property
     def _own_zones(self) -> Any:
         region = self.state.ref.region
         filters = [{"Name": "region-name", "Values": [region]}, {"Name": "state", "Values": ["available"]}]
         try:
-            response = self.access.clients.retrying_client("ec2", region).describe_availability_zones(
-                Filters=filters
-            )
+            ec2 = self.access.clients.retrying_client("ec2", region)
+            response = ec2.describe_availability_zones(Filters=filters)
         except (BotoCoreError, ClientError) as error:
             reason = f"ec2:DescribeAvailabilityZones failed ({format_aws_error(error)})"
             return mark_undetermined(self.access.reasons, "GetAZs", reason)
@@ -231,13 +262,18 @@ class _CdkdStack(DeployedStack):
     @cached_property
     def _asset_storage(self) -> Mapping[str, str]:
         """The names in the region's bootstrap marker (`assets/asset-redirect.ts`). Empty without one."""
-        key, names = f"cdkd-bootstrap/{self.state.ref.region}.json", ("assetBucket", "containerRepo")
+        key = f"cdkd-bootstrap/{self.state.ref.region}.json"
+        names = ("assetBucket", "containerRepo")
         try:
             stored = self._store.bucket.get(key)
-            return {name: str(json.loads(stored.body)[name]) for name in names} if stored else {}
-        except (StateError, LookupError, TypeError, ValueError) as error:
-            reason = error if isinstance(error, StateError) else f"{key} in the state bucket is malformed"
-            return dict.fromkeys(names, mark_undetermined(self.access.reasons, "the asset location", reason))
+            if not stored:
+                return {}
+            return {name: str(json.loads(stored.body)[name]) for name in names}
+        except StateError as error:
+            reason = str(error)
+        except (LookupError, TypeError, ValueError):
+            reason = f"{key} in the state bucket is malformed"
+        return dict.fromkeys(names, mark_undetermined(self.access.reasons, "the asset location", reason))
 
 
 def _derive_stack_id_suffix(document: Mapping[str, Any]) -> str:
@@ -251,7 +287,10 @@ def _derive_stack_id_suffix(document: Mapping[str, Any]) -> str:
 def _derive_ref(record: ResourceState) -> str:
     """Return the part of a composite id that names the resource itself, and not its parent."""
     parts = record.physical_id.split("|")
-    return next((part for part in parts if part not in record.properties.values()), parts[-1])
+    for part in parts:
+        if part not in record.properties.values():
+            return part
+    return parts[-1]
 
 
 def wrap_deployed_state(state: StackState, access: AccountAccess) -> DeployedStack:

@@ -1,4 +1,8 @@
-"""The updates of all stacks that are deployed together, which can refer to each other."""
+"""The updates of all stacks that are deployed together, which can refer to each other.
+
+For example, a nested stack gets its parameters from its parent's new template, and the parent can read the
+nested stack's new outputs.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from typing import Any
 
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.model import Properties, StackRef, StackState
-from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.keep.changes import WHOLE_RESOURCE, Action, ResourceChange
 from driftwarden.predeploy.deployed import AccountAccess, DeployedStack, wrap_deployed_state
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.update import StackUpdate
@@ -37,10 +41,14 @@ class Deployment:
         action = self._find_removal(ref)
         if action is None:
             return self.get_update(ref).list_changes()
-        return {
-            name: ResourceChange(action=Action.RETAIN if record.is_retained else action)
-            for name, record in self.states[ref].records.items()
-        }
+
+        changes = {}
+        for logical_id, record in self.states[ref].records.items():
+            if record.is_retained:
+                changes[logical_id] = ResourceChange(action=Action.RETAIN)
+            else:
+                changes[logical_id] = ResourceChange(action=action)
+        return changes
 
     def get_update(self, ref: StackRef) -> StackUpdate:
         """Return the update of a deployed stack that is not removed. Raises StateError."""
@@ -59,11 +67,16 @@ class Deployment:
     def get_export(self, importer: DeployedStack, name: str) -> Any:
         """Return the value that an export will have. Only cdkd lets an export change while it is in use."""
         try:
-            for ref in self.roots if importer.evaluator is None else ():
-                is_neighbour = ref.region == importer.state.ref.region and ref in self.states
-                if is_neighbour and (output := self.get_update(ref).find_export(name)):
+            if not importer.is_cdkd:
+                return importer.get_export(name)
+
+            for ref in self.roots:
+                if ref.region != importer.state.ref.region or ref not in self.states:
+                    continue
+                update = self.get_update(ref)
+                if output := update.find_export(name):
                     with limit_recursion():
-                        return self.get_update(ref).get_output(output)
+                        return update.get_output(output)
             return importer.get_export(name)
         except StateError as error:
             raise ValueUnavailable(str(error)) from error
@@ -83,17 +96,29 @@ class Deployment:
         if ref in self.roots:
             return None
         parent, logical_id = _split(ref)
-        if (action := self._find_removal(parent)) is None:
-            change = self.get_update(parent).get_change(logical_id)
-            if reason := change.undetermined.get(()):
-                raise StateUnreadable(f"The deploy may remove the stack: {reason}.")
-            if change.record is None:
-                return Action.REMOVE if change.action is Action.REMOVE else Action.RETAIN
-            return Action.REMOVE if change.action is Action.REPLACE else None
-        record = self.states[parent].records.get(logical_id) if parent in self.states else None
-        return Action.RETAIN if record and record.is_retained else action
+        action = self._find_removal(parent)
+        if action is None:
+            return _get_removal(self.get_update(parent).get_change(logical_id))
+
+        if parent in self.states:
+            record = self.states[parent].records.get(logical_id)
+            if record and record.is_retained:
+                return Action.RETAIN
+        return action
+
+
+def _get_removal(change: ResourceChange) -> Action | None:
+    """Return REMOVE or RETAIN if the change of a nested stack's resource takes it out of its parent."""
+    if reason := change.undetermined.get(WHOLE_RESOURCE):
+        raise StateUnreadable(f"The deploy may remove the stack: {reason}.")
+    if change.action in (Action.REMOVE, Action.REPLACE):
+        return Action.REMOVE
+    if change.record is None:
+        return Action.RETAIN
+    return None
 
 
 def _split(ref: StackRef) -> tuple[StackRef, str]:
+    """Return the parent `Shop` and the logical id `Jobs` for the nested stack `Shop~Jobs`."""
     parent, _, logical_id = ref.name.rpartition("~")
     return replace(ref, name=parent), logical_id

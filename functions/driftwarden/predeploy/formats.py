@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_stack_name
@@ -17,13 +17,24 @@ from driftwarden.predeploy.report import Prediction, StackPrediction, Verdict
 from driftwarden.reports.display import format_location, format_suppression, get_sides
 from driftwarden.reports.formats.markdown import escape_markup, format_code_span, format_list, format_table
 
-_LABELS: Final[Mapping[Verdict, tuple[str, Style]]] = {
-    Verdict.OVERWRITTEN: ("overwritten", "critical"),
-    Verdict.MAY_BE_OVERWRITTEN: ("may be overwritten", "bad"),
-    Verdict.DEPLOY_MAY_FAIL: ("deploy may fail", "bad"),
-    Verdict.UNDETERMINED: ("undetermined", "warn"),
-    Verdict.ADOPTED: ("adopted", "good"),
-    Verdict.STAYS: ("stays", "dim"),
+
+class _Label(NamedTuple):
+    text: str
+    style: Style
+
+
+class _Row(NamedTuple):
+    stack: StackPrediction
+    prediction: Prediction
+
+
+_LABELS: Final[Mapping[Verdict, _Label]] = {
+    Verdict.OVERWRITTEN: _Label("overwritten", "critical"),
+    Verdict.MAY_BE_OVERWRITTEN: _Label("may be overwritten", "bad"),
+    Verdict.DEPLOY_MAY_FAIL: _Label("deploy may fail", "bad"),
+    Verdict.UNDETERMINED: _Label("undetermined", "warn"),
+    Verdict.ADOPTED: _Label("adopted", "good"),
+    Verdict.STAYS: _Label("stays", "dim"),
 }
 _MAX_VALUE_LENGTH: Final = 300
 _MAX_TEMPLATE_VALUE_LENGTH: Final = 2_000
@@ -33,8 +44,13 @@ _COLUMNS: Final = ("verdict", "level", "stack", "edit", "values", "why", "to kee
 def format_text(stacks: Sequence[StackPrediction]) -> Iterator[StyledLine]:
     """Yield each stack's verdicts, and then a summary."""
     for stack in stacks:
-        note = "new stack" if stack.is_new else "" if stack.predictions or stack.problems else "no edits"
-        yield StyledLine(format_stack_name(stack.ref) + (note and f": {note}"), "title")
+        title = format_stack_name(stack.ref)
+        if stack.is_new:
+            title += ": new stack"
+        elif not stack.predictions and not stack.problems:
+            title += ": no edits"
+        yield StyledLine(title, "title")
+
         for item in stack.predictions:
             yield from _format_prediction(item)
         yield from (StyledLine(escape_controls(f"  not checked: {text}"), "warn") for text in stack.problems)
@@ -49,36 +65,31 @@ def render_json(stacks: Sequence[StackPrediction], exit_code: int) -> bytes:
     document = {
         "exitStatus": exit_code,
         "summary": {verdict.value: counts[verdict] for verdict in Verdict},
-        "stacks": [
-            {
-                "stack": stack.ref.name,
-                "region": stack.ref.region,
-                "source": stack.ref.source.value,
-                "new": stack.is_new,
-                "findings": list(map(_build_entry, stack.predictions)),
-                "problems": list(stack.problems),
-                "warnings": list(stack.warnings),
-            }
-            for stack in stacks
-        ],
+        "stacks": [_build_stack_entry(stack) for stack in stacks],
     }
     return dumps(document, indent=True) + b"\n"
 
 
 def render_markdown(stacks: Sequence[StackPrediction]) -> bytes:
     """Render a pull request comment, with the edits at risk first."""
-    pairs = [(stack, item) for stack in stacks for item in stack.predictions]
-    pairs.sort(key=lambda pair: pair[1].rank)
+    rows = []
+    problems = []
+    warnings = []
+    for stack in stacks:
+        rows += [_Row(stack, prediction) for prediction in stack.predictions]
+        problems += [_format_note(stack, text) for text in stack.problems]
+        warnings += [_format_note(stack, text) for text in stack.warnings]
+    rows.sort(key=lambda row: row.prediction.rank)
+
     lines = [f"### Driftwarden pre-deploy check: {_format_summary(stacks)}"]
-    lines += format_table(_COLUMNS, [_build_row(*pair) for pair in pairs])
-    for heading, field in (("Not checked:", "problems"), ("Warnings:", "warnings")):
-        notes = [
-            f"- {_format_stack(stack)}: {escape_markup(shorten(text, 2 * _MAX_VALUE_LENGTH))}"
-            for stack in stacks
-            for text in getattr(stack, field)
-        ]
-        lines += format_list(heading, notes)
-    return "\n".join((*lines, "")).encode()
+    lines += format_table(_COLUMNS, [_build_row(row.stack, row.prediction) for row in rows])
+    lines += format_list("Not checked:", problems)
+    lines += format_list("Warnings:", warnings)
+    return "\n".join(lines).encode() + b"\n"
+
+
+def _format_note(stack: StackPrediction, text: str) -> str:
+    return f"- {_format_stack(stack)}: {escape_markup(shorten(text, 2 * _MAX_VALUE_LENGTH))}"
 
 
 def _count_verdicts(stacks: Sequence[StackPrediction]) -> Counter[Verdict]:
@@ -88,33 +99,50 @@ def _count_verdicts(stacks: Sequence[StackPrediction]) -> Counter[Verdict]:
 def _format_summary(stacks: Sequence[StackPrediction]) -> str:
     counts = _count_verdicts(stacks)
     if at_risk := sum(count for verdict, count in counts.items() if verdict.is_at_risk):
-        headline = f"{at_risk:,} edit{' is' if at_risk == 1 else 's are'} at risk"
+        subject = "edit is" if at_risk == 1 else "edits are"
+        headline = f"{at_risk:,} {subject} at risk"
     elif counts[Verdict.UNDETERMINED] or any(stack.problems for stack in stacks):
         headline = "Could not determine whether an edit is at risk"
     else:
         headline = "No edit is at risk"
     details = ", ".join(
-        f"{_LABELS[verdict][0]}: {counts[verdict]:,}" for verdict in Verdict if counts[verdict]
+        f"{_LABELS[verdict].text}: {counts[verdict]:,}" for verdict in Verdict if counts[verdict]
     )
-    return headline + (details and f" ({details})")
+    if details:
+        return f"{headline} ({details})"
+    return headline
 
 
 def _get_values(item: Prediction) -> dict[str, Any]:
-    return get_sides(item.finding, ("deployed", "live")) | ({} if item.new is ABSENT else {"new": item.new})
+    values = dict(get_sides(item.finding, ("deployed", "live")))
+    if item.new is not ABSENT:
+        values["new"] = item.new
+    return values
 
 
 def _summarize_values(item: Prediction) -> dict[str, str]:
     """Format the values. Lists leave out the elements that all have, which could hide the edit."""
     values = _get_values(item)
-    lists = [value for value in values.values() if isinstance(value, list)]
-    is_comparable = len(lists) == len(values) > 1
-    common = [e for e in lists[0] if all(e in other for other in lists[1:])] if is_comparable else []
-    if not common or len(common) == max(map(len, lists)):
+    common = _list_common_elements(list(values.values()))
+    if not common:
         return {name: _format_value(value) for name, value in values.items()}
-    return {
-        name: f"{_format_value([e for e in value if e not in common])} and {len(common):,} unchanged"
-        for name, value in values.items()
-    }
+
+    summaries = {}
+    for name, elements in values.items():
+        differing = [element for element in elements if element not in common]
+        summaries[name] = f"{_format_value(differing)} and {len(common):,} unchanged"
+    return summaries
+
+
+def _list_common_elements(values: list[Any]) -> list[Any]:
+    """Return the elements that several lists share, unless the lists have no others."""
+    if len(values) <= 1 or not all(isinstance(value, list) for value in values):
+        return []
+    first, *others = values
+    common = [element for element in first if all(element in other for other in others)]
+    if len(common) == max(len(value) for value in values):
+        return []
+    return common
 
 
 def _format_value(value: Any, limit: int = _MAX_VALUE_LENGTH) -> str:
@@ -123,36 +151,57 @@ def _format_value(value: Any, limit: int = _MAX_VALUE_LENGTH) -> str:
 
 def _describe_kind(item: Prediction) -> str:
     suppression = item.finding.suppression
-    return ", ".join((item.finding.kind, *([format_suppression(suppression)] if suppression else ())))
+    if suppression:
+        return f"{item.finding.kind}, {format_suppression(suppression)}"
+    return item.finding.kind.value
 
 
 def _format_prediction(item: Prediction) -> Iterator[StyledLine]:
-    finding, (label, style) = item.finding, _LABELS[item.verdict]
+    finding = item.finding
+    label = _LABELS[item.verdict]
     title = f"{format_location(finding)} [{finding.severity.level}] ({_describe_kind(item)})"
-    yield StyledLine(escape_controls(f"  {label.upper()}: {title}"), style)
+    yield StyledLine(escape_controls(f"  {label.text.upper()}: {title}"), label.style)
     yield StyledLine(escape_controls(f"      why:      {item.reason}"))
     for name, value in _summarize_values(item).items():
         yield StyledLine(f"      {f'{name}:':<9} {value}", "dim")
     if item.advice:
         value = item.template_value
-        shown = "" if value is ABSENT else f": {_format_value(value, _MAX_TEMPLATE_VALUE_LENGTH)}"
-        yield StyledLine(escape_controls(f"      to keep:  {item.advice}{shown}"))
+        advice = item.advice
+        if value is not ABSENT:
+            advice += ": " + _format_value(value, _MAX_TEMPLATE_VALUE_LENGTH)
+        yield StyledLine(escape_controls(f"      to keep:  {advice}"))
 
 
 def _build_entry(item: Prediction) -> dict[str, Any]:
     finding = item.finding
-    keep = {"advice": item.advice} | ({} if item.template_value is ABSENT else {"value": item.template_value})
-    return {
+    entry: dict[str, Any] = {
         "logicalId": finding.logical_id,
         "type": finding.resource_type,
         "path": format_path(finding.path),
         "kind": finding.kind.value,
         "severity": finding.severity.level.value,
-        **({"suppressedBy": finding.suppression.kind.value} if finding.suppression else {}),
-        "verdict": item.verdict.value,
-        "reason": item.reason,
-        "values": _get_values(item),
-        **({"keep": keep} if item.advice else {}),
+    }
+    if finding.suppression:
+        entry["suppressedBy"] = finding.suppression.kind.value
+    entry["verdict"] = item.verdict.value
+    entry["reason"] = item.reason
+    entry["values"] = _get_values(item)
+    if item.advice:
+        entry["keep"] = {"advice": item.advice}
+        if item.template_value is not ABSENT:
+            entry["keep"]["value"] = item.template_value
+    return entry
+
+
+def _build_stack_entry(stack: StackPrediction) -> dict[str, Any]:
+    return {
+        "stack": stack.ref.name,
+        "region": stack.ref.region,
+        "source": stack.ref.source.value,
+        "new": stack.is_new,
+        "findings": [_build_entry(item) for item in stack.predictions],
+        "problems": list(stack.problems),
+        "warnings": list(stack.warnings),
     }
 
 
@@ -161,17 +210,22 @@ def _format_stack(stack: StackPrediction) -> str:
 
 
 def _build_row(stack: StackPrediction, item: Prediction) -> Sequence[str]:
-    label, value = _LABELS[item.verdict][0], item.template_value
-    shown = (
-        "" if value is ABSENT else f": {format_code_span(_format_value(value, _MAX_TEMPLATE_VALUE_LENGTH))}"
-    )
+    label = _LABELS[item.verdict].text
+    if item.verdict.is_at_risk:
+        label = f"**{label}**"
+
+    value = item.template_value
+    advice = escape_markup(item.advice)
+    if value is not ABSENT:
+        advice += ": " + format_code_span(_format_value(value, _MAX_TEMPLATE_VALUE_LENGTH))
+
     values = (f"{name} {format_code_span(text)}" for name, text in _summarize_values(item).items())
     return (
-        f"**{label}**" if item.verdict.is_at_risk else label,
+        label,
         item.finding.severity.level.value,
         _format_stack(stack),
         f"{format_code_span(format_location(item.finding))} {escape_markup(_describe_kind(item))}",
         ", ".join(values),
         escape_markup(shorten(item.reason, _MAX_VALUE_LENGTH)),
-        escape_markup(item.advice) + shown,
+        advice,
     )

@@ -56,6 +56,11 @@ class NewStack:
     find_nested: Callable[[str, str], NewStack | None] = lambda _logical_id, _url: None
     find_asset: Callable[[str], Path | None] = lambda _key: None
 
+    @property
+    def is_change_set(self) -> bool:
+        """Whether it comes from a change set, for which CloudFormation has already found the changes."""
+        return self.listed_changes is not None
+
 
 def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
     """Read a change set, whose template has its transforms expanded.
@@ -68,22 +73,24 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
     Raises:
         StateError: The change set is missing, unreadable or not ready.
     """
-    item = api.describe_change_set(stack, name)
-    if item["Status"] == "FAILED" and any(text in item.get("StatusReason", "") for text in _NO_CHANGES):
+    change_set = api.describe_change_set(stack, name)
+    if change_set["Status"] == "FAILED" and any(
+        text in change_set.get("StatusReason", "") for text in _NO_CHANGES
+    ):
         return NewStack(
-            name=item["StackName"], region=api.region, listed_changes={}, find_nested=_find_unchanged
+            name=change_set["StackName"], region=api.region, listed_changes={}, find_nested=_find_unchanged
         )
-    if item["Status"] != "CREATE_COMPLETE":
+    if change_set["Status"] != "CREATE_COMPLETE":
         raise StateError(
-            f"Change set {format_untrusted(name)} is {item['Status']}. Use one that is CREATE_COMPLETE."
+            f"Change set {format_untrusted(name)} is {change_set['Status']}. Use one that is CREATE_COMPLETE."
         )
-    if item.get("ExecutionStatus", "").startswith(("OBSOLETE", "EXECUTE_")):
+    if change_set.get("ExecutionStatus", "").startswith(("OBSOLETE", "EXECUTE_")):
         raise StateError(f"Change set {format_untrusted(name)} can no longer be executed. Create a new one.")
-    changes = {
-        change["LogicalResourceId"]: change
-        for entry in item["Changes"]
-        if (change := entry.get("ResourceChange"))
-    }
+
+    changes = {}
+    for entry in change_set["Changes"]:
+        if change := entry.get("ResourceChange"):
+            changes[change["LogicalResourceId"]] = change
 
     def find_nested(logical_id: str, url: str) -> NewStack | None:
         if logical_id not in changes:
@@ -92,14 +99,17 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
             raise StateUnreadable("Create the change set with --include-nested-stacks.")
         return read_change_set(api, changes[logical_id]["PhysicalResourceId"], nested)
 
-    inputs = StackInputs.from_description(item, {})
+    tags = None
+    if "Tags" in change_set:
+        tags = StackDescription(change_set).tags
+    inputs = StackInputs.from_description(change_set, {})
     return NewStack(
-        name=item["StackName"],
+        name=change_set["StackName"],
         region=api.region,
         template=parse_template(api.get_template(stack, name)),
         parameters=inputs.parameters,
         resolved_parameters=inputs.resolved_parameters,
-        tags=StackDescription(item).tags if "Tags" in item else None,
+        tags=tags,
         listed_changes={key: change.get("Replacement") == "True" for key, change in changes.items()},
         find_nested=find_nested,
     )

@@ -1,4 +1,8 @@
-"""Choose the parameter values with which a new template is evaluated."""
+"""Choose the parameter values with which a new template is evaluated.
+
+A parameter has the value that the deployment passes, or else the deployed value that it keeps, or else its
+default. Without any, it gets a token from `mark_undetermined`, and what depends on it "may change".
+"""
 
 from __future__ import annotations
 
@@ -19,20 +23,17 @@ from driftwarden.state.template.unknowns import SECRET, collapse
 
 def create_evaluator(template: Template, new: NewStack, deployed: DeployedStack, **lookups: Any) -> Evaluator:
     """Return an evaluator with the values of `new`. `lookups` are the other arguments of `Evaluator`."""
-    kept = deployed.inputs.parameters if new.kept_parameters is None else new.kept_parameters
+    kept = new.kept_parameters
+    if kept is None:
+        kept = deployed.inputs.parameters
     values = {**kept, **new.parameters}
     register_no_echo(template, values, deployed.access.secrets.redactor)
     texts = {
         name: _format_value(name, values.get(name, item.get("Default")), deployed)
         for name, item in template.parameters.items()
     }
-    used = json.dumps([template.resources, template.conditions, template.outputs])
-    resolved = {
-        name: new.resolved_parameters.get(name)
-        or (text if has_unknown(text) else deployed.read_parameter(text))
-        for name, text in texts.items()
-        if "SSM::Parameter::Value" in template.parameters[name]["Type"] and name in used
-    }
+    resolved = _resolve_ssm_parameters(template, texts, new, deployed)
+
     inputs = replace(
         deployed.inputs,
         parameters=texts,
@@ -40,21 +41,43 @@ def create_evaluator(template: Template, new: NewStack, deployed: DeployedStack,
         secret_parameters=new.secret_parameters,
     )
     evaluator = Evaluator(template, inputs, reasons=deployed.access.reasons, **lookups)
+
     for name, text in (texts | resolved).items():
         if evaluator.parameters[name] == SECRET:
-            if name in new.parameters or name not in kept:
+            is_kept = name in kept and name not in new.parameters
+            if not is_kept:
                 evaluator.parameters[name] += _mark_secret(name, text, deployed)
         elif has_unknown(text):
             evaluator.parameters[name] = text  # A list would claim to know its length.
-        elif deployed.evaluator is None and template.parameters[name]["Type"] == "Number":
+        elif deployed.is_cdkd and template.parameters[name]["Type"] == "Number":
             # Cdkd keeps a `Number` parameter as a number, whereas CloudFormation passes text.
             evaluator.parameters[name] = parse_scalar(text, ["number"])
     return evaluator
 
 
+def _resolve_ssm_parameters(
+    template: Template, texts: dict[str, str], new: NewStack, deployed: DeployedStack
+) -> dict[str, str]:
+    """Return the value in Parameter Store of each parameter with an SSM type that the template mentions."""
+    template_text = json.dumps([template.resources, template.conditions, template.outputs])
+    resolved = {}
+    for name, text in texts.items():
+        if "SSM::Parameter::Value" not in template.parameters[name]["Type"] or name not in template_text:
+            continue
+        if already_resolved := new.resolved_parameters.get(name):
+            resolved[name] = already_resolved
+        elif has_unknown(text):
+            resolved[name] = text
+        else:
+            resolved[name] = deployed.read_parameter(text)
+    return resolved
+
+
 def _format_value(name: str, value: Any, deployed: DeployedStack) -> str:
     try:
-        return ",".join(map(to_text, value)) if isinstance(value, list) else to_text(value)
+        if isinstance(value, list):
+            return ",".join(map(to_text, value))
+        return to_text(value)
     except TypeError:
         reason = "it has no value; pass one with --parameters"
         return mark_undetermined(deployed.access.reasons, f"parameter {name}", reason)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import NamedTuple
 
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.findings import Finding
@@ -25,6 +26,13 @@ class Verdict(StrEnum):
     @property
     def is_at_risk(self) -> bool:
         return self in (Verdict.OVERWRITTEN, Verdict.MAY_BE_OVERWRITTEN, Verdict.DEPLOY_MAY_FAIL)
+
+
+class Decision(NamedTuple):
+    """A verdict and its reason, which is not redacted yet."""
+
+    verdict: Verdict
+    reason: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,11 +80,15 @@ def compute_exit_code(stacks: Iterable[StackPrediction], fail_on: SeverityLevel 
 
     Findings below `fail_on` are left out.
     """
-    codes = set()
+    codes = {CLEAN}
     for stack in stacks:
-        codes.add(INCOMPLETE if stack.problems else CLEAN)
+        if stack.problems:
+            codes.add(INCOMPLETE)
         for item in stack.predictions:
-            if fail_on is None or item.finding.severity.level.is_at_least(fail_on):
-                is_unknown = item.verdict is Verdict.UNDETERMINED
-                codes.add(DRIFTED if item.verdict.is_at_risk else INCOMPLETE if is_unknown else CLEAN)
+            if fail_on is not None and not item.finding.severity.level.is_at_least(fail_on):
+                continue
+            if item.verdict.is_at_risk:
+                codes.add(DRIFTED)
+            elif item.verdict is Verdict.UNDETERMINED:
+                codes.add(INCOMPLETE)
     return combine_exit_codes(*codes)

@@ -1,4 +1,13 @@
-"""Decide what a deployment does to each finding of one stack."""
+"""Decide what a deployment does to each finding of one stack.
+
+Suppose that someone changed a queue's `DelaySeconds` from 1 to 9:
+
+    The new template has 9.                         adopted
+    It has 5, or replaces or deletes the queue.     overwritten
+    It changes another property of the queue.       may be overwritten
+    It is unknown whether the queue changes.        undetermined
+    It leaves the queue alone.                      stays
+"""
 
 from __future__ import annotations
 
@@ -17,26 +26,22 @@ from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import Action, ResourceChange
-from driftwarden.predeploy.report import Verdict
+from driftwarden.predeploy.report import Decision, Verdict
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.digests import digest_declaration
 
 _MAX_NAMES: Final = 3
-_DELETIONS: Final = {
-    Action.REMOVE: (Verdict.ADOPTED, "the new template no longer declares the resource"),
-    Action.RETAIN: (Verdict.ADOPTED, "the new template no longer declares the resource"),
-    Action.REPLACE: (Verdict.OVERWRITTEN, "the deploy creates the resource again"),
-    Action.UPDATE: (Verdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"),
+_IF_DELETED_BY_HAND: Final = {
+    Action.REMOVE: Decision(Verdict.ADOPTED, "the new template no longer declares the resource"),
+    Action.RETAIN: Decision(Verdict.ADOPTED, "the new template no longer declares the resource"),
+    Action.REPLACE: Decision(Verdict.OVERWRITTEN, "the deploy creates the resource again"),
+    Action.UPDATE: Decision(Verdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"),
 }
-_DECLARED_ELSEWHERE: Final = {
-    True: (Verdict.ADOPTED, "another resource of the new template declares it"),
-    False: (Verdict.OVERWRITTEN, "another resource of the new template declares it differently"),
-}
-_REMOVALS: Final = {
-    Action.REMOVE: (Verdict.OVERWRITTEN, "the deploy deletes the resource"),
-    Action.RETAIN: (Verdict.STAYS, "the resource leaves the stack, but is retained"),
+_IF_REMOVED_FROM_TEMPLATE: Final = {
+    Action.REMOVE: Decision(Verdict.OVERWRITTEN, "the deploy deletes the resource"),
+    Action.RETAIN: Decision(Verdict.STAYS, "the resource leaves the stack, but is retained"),
 }
 
 
@@ -48,38 +53,51 @@ class VerdictRules:
     changes: Mapping[str, ResourceChange]
     adoption: AdoptionChecker
 
-    def decide(self, result: ResourceScanResult, difference: Difference) -> tuple[Verdict, str]:
+    def decide(self, result: ResourceScanResult, difference: Difference) -> Decision:
         """Return the verdict on a difference, and its reason, which is not redacted."""
         change = self.changes[result.record.logical_id]
         if difference.kind is Kind.DELETED:
-            decided = _DELETIONS.get(change.action)
+            decision = _IF_DELETED_BY_HAND.get(change.action)
         elif change.record is None:
-            decided = _REMOVALS[change.action]
+            decision = _IF_REMOVED_FROM_TEMPLATE[change.action]
         else:
-            decided = self._decide_edit(result, difference, change, change.record)
-        if decided is None and change.undetermined:
+            decision = self._decide_edit(result, difference, change, change.record)
+        if decision:
+            return decision
+
+        if change.undetermined:
             path, reason = next(iter(change.undetermined.items()))
-            return Verdict.UNDETERMINED, f"{_format_names([path]) or 'the resource'} may change: {reason}"
-        return decided or (Verdict.STAYS, "the deploy leaves the resource alone")
+            subject = _format_names([path]) or "the resource"
+            return Decision(Verdict.UNDETERMINED, f"{subject} may change: {reason}")
+        return Decision(Verdict.STAYS, "the deploy leaves the resource alone")
 
     def _decide_edit(
         self, result: ResourceScanResult, difference: Difference, change: ResourceChange, new: ResourceState
-    ) -> tuple[Verdict, str] | None:
+    ) -> Decision | None:
         old = self.scanner.state.records[new.logical_id]
         if old.resource_type == new.resource_type and self.adoption.is_declared(result, difference, new):
-            return Verdict.ADOPTED, "the new template declares the live value"
+            return Decision(Verdict.ADOPTED, "the new template declares the live value")
         if change.action is Action.REPLACE:
-            changed = _format_names(change.paths)
-            return Verdict.OVERWRITTEN, "the deploy replaces the resource" + (changed and f" ({changed})")
-        if (is_same := self.adoption.match_other_declaration(result, difference)) is not None:
-            return _DECLARED_ELSEWHERE[is_same]
+            reason = "the deploy replaces the resource"
+            if changed := _format_names(change.paths):
+                reason += f" ({changed})"
+            return Decision(Verdict.OVERWRITTEN, reason)
+
+        other_has_live_value = self.adoption.match_other_declaration(result, difference)
+        if other_has_live_value is True:
+            return Decision(Verdict.ADOPTED, "another resource of the new template declares it")
+        if other_has_live_value is False:
+            return Decision(
+                Verdict.OVERWRITTEN, "another resource of the new template declares it differently"
+            )
+
         if _is_redeclared(old, new, change, difference.path):
-            return Verdict.OVERWRITTEN, "the new template changes this value"
+            return Decision(Verdict.OVERWRITTEN, "the new template changes this value")
         return self._decide_side_effect(old, difference.path, change)
 
     def _decide_side_effect(
         self, record: ResourceState, path: Path, change: ResourceChange
-    ) -> tuple[Verdict, str] | None:
+    ) -> Decision | None:
         if change.action is Action.UPDATE:
             changed = _format_names(change.paths) or change.cause
             reason = f"the deploy changes {changed}, and an update can resend the whole resource"
@@ -87,33 +105,48 @@ class VerdictRules:
             reason = f"the deploy changes {writer}, which also writes this property"
         else:
             return None
-        return Verdict.MAY_BE_OVERWRITTEN, reason
+        return Decision(Verdict.MAY_BE_OVERWRITTEN, reason)
 
-    def _find_other_writer(self, record: ResourceState, path: Path) -> str:
-        """Return a changed resource that shares an edited list. With keyed elements, each writes its own."""
-        shared = [p for p in get_type_rules(record.resource_type).owned_by if overlaps(p[:1], [path])]
-        props = [prop for p in shared if not has_elements(prop := get_property(record.resource_type, p))]
-        for name, change in self.changes.items() if props else ():
-            versions = (self.scanner.state.records.get(name), change.record)
-            for version in () if change.is_untouched else filter(None, versions):
-                context = replace(self.scanner.context, siblings={name: version})
-                if any(list_owning_siblings(record, context, prop) for prop in props):
-                    return name
-        return ""
+    def _find_other_writer(self, record: ResourceState, path: Path) -> str | None:
+        """Return the logical id of a changed resource that also writes the edited list."""
+        shared = []
+        for shared_path in get_type_rules(record.resource_type).owned_by:
+            prop = get_property(record.resource_type, shared_path)
+            # In a list of keyed elements, each resource writes only its own.
+            if overlaps(shared_path[:1], [path]) and not has_elements(prop):
+                shared.append(prop)
+        if not shared:
+            return None
+
+        for logical_id, change in self.changes.items():
+            if change.is_untouched:
+                continue
+            deployed = self.scanner.state.records.get(logical_id)
+            for version in (deployed, change.record):
+                if version is None:
+                    continue
+                context = replace(self.scanner.context, siblings={logical_id: version})
+                if any(list_owning_siblings(record, context, prop) for prop in shared):
+                    return logical_id
+        return None
 
 
 def _is_redeclared(old: ResourceState, new: ResourceState, change: ResourceChange, path: Path) -> bool:
     """Return whether the part of the template that determines the value at `path` changes."""
-    spec = get_declaration(old.resource_type)
-    sources = [(name,) for name in (spec.derived_from.get(str(path[0]), ()) if spec else ())]
-    is_written = any(overlaps(item, change.paths) for item in (path[:1], *sources)) or (
-        old.stack_tags != new.stack_tags and get_property(old.resource_type, path[:-1]).is_resource_tags
-    )
-    # A secret or an unknown value has the same digest before and after it changes.
-    return path in change.paths or (
-        is_written and digest_declaration(old, path) != digest_declaration(new, path)
-    )
+    # The digests below would miss the change of a secret or an unknown value.
+    if path in change.paths:
+        return True
+
+    sources = [path[:1]]
+    if spec := get_declaration(old.resource_type):
+        sources += [(name,) for name in spec.derived_from.get(str(path[0]), ())]
+    has_changed_source = any(overlaps(source, change.paths) for source in sources)
+    is_tag = get_property(old.resource_type, path[:-1]).is_resource_tags
+    if has_changed_source or (is_tag and old.stack_tags != new.stack_tags):
+        return digest_declaration(old, path) != digest_declaration(new, path)
+    return False
 
 
 def _format_names(paths: Iterable[Path]) -> str:
-    return join_names(list(dict.fromkeys(format_path(path[:1]) for path in paths if path)), _MAX_NAMES)
+    names = dict.fromkeys(format_path(path[:1]) for path in paths if path)
+    return join_names(list(names), _MAX_NAMES)
