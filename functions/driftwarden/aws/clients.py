@@ -10,7 +10,7 @@ import threading
 import time
 from collections import Counter
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Literal, overload
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, overload
 
 from driftwarden.aws.error_codes import THROTTLING_CODES, describe_credential_error
 from driftwarden.aws.file_limit import is_file_limit_low
@@ -42,6 +42,14 @@ _TIMEOUTS = {"call": (5, 900), "probe": (2, 3)}
 _DEFAULT_TIMEOUTS = (5, 30)
 
 
+class _Role(NamedTuple):
+    """A role that `caller` assumes on first use. `options` are the other parameters of AssumeRole."""
+
+    caller: Clients
+    arn: str
+    options: dict[str, str]
+
+
 class Clients:
     """A thread-safe cache of the clients for one set of credentials.
 
@@ -57,7 +65,7 @@ class Clients:
         self._deadline = time.monotonic() + timeout
         self._region = region
         self._profile = profile
-        self._role: tuple[Clients, str, dict[str, str]] | None = None
+        self._role: _Role | None = None
         self._clients: dict[tuple[str, str, str], Any] = {}
         self._paginators: dict[tuple[str, str, str], Any] = {}
         self._throttle_counts: Counter[tuple[str, str, str]] = Counter()
@@ -112,7 +120,8 @@ class Clients:
     def for_region(self, region: str) -> Clients:
         """Return clients with another default region. They share these credentials and connections."""
         other = copy.copy(self)
-        other._cached_session, other._region = self._session, region
+        other._cached_session = self._session
+        other._region = region
         return other
 
     def assume_role(
@@ -138,14 +147,15 @@ class Clients:
             return self
         other = Clients(region=self._region, profile=self._profile, timeout=timeout)
         if not role_arn:
-            other._cached_session, other._lock = self._session, self._lock
+            other._cached_session = self._session
+            other._lock = self._lock
             return other
         options = {
             "RoleSessionName": session_name,
             "Policy": session_policy,
             "ExternalId": os.environ.get(EXTERNAL_ID_ENV_VAR),
         }
-        other._role = self, role_arn, {name: value for name, value in options.items() if value}
+        other._role = _Role(self, role_arn, {name: value for name, value in options.items() if value})
         return other
 
     def close_connections(self) -> None:
@@ -164,9 +174,12 @@ class Clients:
     def _count_throttle(
         self, service: str, region: str, parsed_response: Any, event_name: str, **_: Any
     ) -> None:
-        error = parsed_response.get("Error") if parsed_response else None
+        if not parsed_response:
+            return
+        error = parsed_response.get("Error")
         if error and str(error.get("Code", "")) in THROTTLING_CODES:
-            self._throttle_counts[service, event_name.rpartition(".")[2], region] += 1
+            operation = event_name.rpartition(".")[2]
+            self._throttle_counts[service, operation, region] += 1
 
     def _check_deadline(self, event_name: str, **_: Any) -> None:
         if time.monotonic() >= self._deadline:
@@ -236,7 +249,8 @@ class Clients:
         key = (purpose, service, region)
         if key not in self._clients:
             with self._lock:
-                self._clients[key] = self._clients.get(key) or self._create_client(*key)
+                if key not in self._clients:  # Another thread may have created it meanwhile.
+                    self._clients[key] = self._create_client(purpose, service, region)
         return self._clients[key]
 
     def _create_client(self, purpose: str, service: str, region: str) -> Any:
@@ -279,10 +293,17 @@ class Clients:
 
 def get_default_clients(region: str | None = None) -> Clients:
     """Return the clients for the process's own credentials, cached across Lambda invocations."""
-    if region not in _default_clients:
-        own = get_default_clients() if region else Clients()
-        _default_clients[region] = own.for_region(region) if region and region != own.region else own
-    return _default_clients[region]
+    if region in _default_clients:
+        return _default_clients[region]
+
+    if region:
+        clients = get_default_clients()
+        if region != clients.region:
+            clients = clients.for_region(region)
+    else:
+        clients = Clients()
+    _default_clients[region] = clients
+    return clients
 
 
 def close_default_connections() -> None:
@@ -299,7 +320,8 @@ _default_clients: dict[str | None, Clients] = {}
 
 def build_session_name(*parts: str) -> str:
     """Build a valid STS role session name, such as `driftwarden-revert-Shop-Queue`."""
-    return re.sub(r"[^\w+=,.@-]", "-", "-".join(("driftwarden", *parts)), flags=re.ASCII)[:64]
+    name = "-".join(("driftwarden", *parts))
+    return re.sub(r"[^\w+=,.@-]", "-", name, flags=re.ASCII)[:64]
 
 
 def _build_config(purpose: str) -> Config:

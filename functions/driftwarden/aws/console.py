@@ -17,13 +17,17 @@ def build_console_url(region: str, page: str) -> str:
         page: URL-encoded path without a leading slash, with an optional query and fragment.
     """
     region = quote(region, safe="", errors="replace")
-    hosts = (host for prefix, host in _HOSTS_BY_REGION_PREFIX.items() if region.startswith(prefix))
+    host = f"{region}.console.aws.amazon.com"
+    for prefix, partition_host in _HOSTS_BY_REGION_PREFIX.items():
+        if region.startswith(prefix):
+            host = partition_host
+
     location, separator, fragment = page.partition("#")
     path, _, query = location.partition("?")
-    parameters = "&".join(filter(None, (f"region={region}", query)))
-    return (
-        f"https://{next(hosts, f'{region}.console.aws.amazon.com')}/{path}?{parameters}{separator}{fragment}"
-    )
+    parameters = f"region={region}"
+    if query:
+        parameters += f"&{query}"
+    return f"https://{host}/{path}?{parameters}{separator}{fragment}"
 
 
 def decode_console_url(url: str) -> str:

@@ -42,7 +42,9 @@ def find_denied_action(message: str) -> str:
 def find_denied_resource(message: str) -> str:
     """Return the ARN that an AWS error message names as denied, or an empty string."""
     match = _RESOURCE.search(message)
-    return match[1] if match else ""
+    if not match:
+        return ""
+    return match[1]
 
 
 def format_config_advice(name: str, values: Iterable[str]) -> str:
@@ -67,7 +69,9 @@ def describe_other_policy(message: str) -> str:
         A sentence without a period, or "" if AWS's error `message` names no such policy.
     """
     match = _OTHER_POLICY.search(message)
-    return f"No Driftwarden setting overrides the {match[1]}: change that policy" if match else ""
+    if not match:
+        return ""
+    return f"No Driftwarden setting overrides the {match[1]}: change that policy"
 
 
 def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
@@ -80,7 +84,12 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     """
     if advice := describe_other_policy(message):
         return advice
-    names = [denied] if (denied := find_denied_action(message)) else list(actions)
+
+    if denied := find_denied_action(message):
+        names = [denied]
+    else:
+        names = list(actions)
+
     resource = find_denied_resource(message)
     if names == ["kms:Decrypt"]:
         advice = format_key_advice(resource)
@@ -88,11 +97,10 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
         advice = format_config_advice("secrets", [resource or "<secret ARN>"])
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
+    elif get_installation() is not Installation.NONE:
+        advice = "a scanner gets only read actions, so check this resource with the CLI"
     else:
-        is_deployed = get_installation() is not Installation.NONE
-        advice = (
-            "a scanner gets only read actions, so check this resource with the CLI" if is_deployed else ""
-        )
+        advice = ""
     return join_advice(f"Grant {', '.join(names)}", advice)
 
 
@@ -110,7 +118,8 @@ def advise_on_denied_write(action: str, message: str) -> str:
         )
     action = find_denied_action(message) or action
     settings = {"extra_write_actions": [action]}
-    if action == "iam:PassRole" and (role := find_denied_resource(message)):
+    role = find_denied_resource(message)
+    if action == "iam:PassRole" and role:
         settings["pass_roles"] = [role]
     advice = get_installation().advise_additions(settings)
     return describe_other_policy(message) or join_advice(f"Grant {action}", advice)

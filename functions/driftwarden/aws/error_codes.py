@@ -87,9 +87,11 @@ _CREDENTIAL_ADVICE: Final = {
 def describe_credential_error(error: BaseException) -> str:
     """Return the problem and its remedy, without a final period, or "" for any other kind of error."""
     names = (get_error_code(error), *(base.__name__ for base in type(error).__mro__))
-    advice = next(filter(None, map(_CREDENTIAL_ADVICE.get, names)), "")
-    cause = (get_error_message(error) or _format_on_one_line(error)).rstrip(". ")
-    return advice and f"The AWS credentials cannot be used ({cause}). {advice}"
+    for name in names:
+        if advice := _CREDENTIAL_ADVICE.get(name):
+            cause = get_error_message(error) or _format_on_one_line(error)
+            return f"The AWS credentials cannot be used ({cause.rstrip('. ')}). {advice}"
+    return ""
 
 
 def get_error_code(error: BaseException | None) -> str:
@@ -123,5 +125,7 @@ def _format_on_one_line(error: BaseException) -> str:
 
 def _get_error_fields(error: BaseException | None) -> dict[str, str]:
     response = getattr(error, "response", None)
-    fields = response.get("Error") if isinstance(response, dict) else None
-    return {key: str(value) for key, value in (fields or {}).items() if value is not None}
+    if not isinstance(response, dict):
+        return {}
+    fields = response.get("Error") or {}
+    return {key: str(value) for key, value in fields.items() if value is not None}

@@ -14,11 +14,10 @@ def list_enabled_regions(clients: Clients, *, fails_fast: bool = False) -> list[
     short timeouts.
     """
     try:
-        paginator = (
-            clients.probe_client("account").get_paginator("list_regions")
-            if fails_fast
-            else clients.get_paginator("account", "list_regions")
-        )
+        if fails_fast:
+            paginator = clients.probe_client("account").get_paginator("list_regions")
+        else:
+            paginator = clients.get_paginator("account", "list_regions")
         pages = paginator.paginate(RegionOptStatusContains=["ENABLED", "ENABLED_BY_DEFAULT"])
         return [item["RegionName"] for page in pages for item in page["Regions"]]
     except (BotoCoreError, ClientError, LookupError):

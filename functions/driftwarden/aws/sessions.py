@@ -58,7 +58,8 @@ def fetch_role_credentials(
         RoleNotAssumed: The first AssumeRole request failed.
     """
     try:
-        sts, credentials = get_sts(), caller.get_credentials()
+        sts = get_sts()
+        credentials = caller.get_credentials()
         if credentials is None:
             raise NoCredentialsError
         # The fetcher would create a client for each role, and a session cannot do that in several threads.

@@ -35,7 +35,8 @@ def share_tls_context(client: Any) -> bool:
     with _lock:
         shared = _contexts.get(verify)
         if shared is None:
-            shared = _contexts[verify] = _cache_ca_bundle(fresh)
+            shared = _cache_ca_bundle(fresh)
+            _contexts[verify] = shared
     pool_settings["ssl_context"] = shared
     return True
 

@@ -41,7 +41,9 @@ def check_http_response(model: OperationModel, response: dict[str, Any]) -> str:
     protocol = model.service_model.resolved_protocol
     if protocol in _XML_PROTOCOLS:
         return _check_xml(model, response["body"])
-    return _check_json(model, response["body"]) if "json" in protocol else ""
+    if "json" not in protocol:
+        return ""
+    return _check_json(model, response["body"])
 
 
 def is_unsupported_service(response: Mapping[str, Any]) -> bool:
@@ -69,15 +71,21 @@ def _is_operation_output(
         return _find_xml_root(response["body"]).startswith(model.name)
     # botocore sets the payload field even if the body is empty.
     payload = _get_payload_name(model)
-    return bool(parsed.get(payload) if payload else parsed.keys() - {"ResponseMetadata"})
+    if payload:
+        return bool(parsed.get(payload))
+    return bool(parsed.keys() - {"ResponseMetadata"})
 
 
 def _check_xml(model: OperationModel, body: bytes) -> str:
     """Reject what botocore's XML parser lets through; it raises on invalid XML itself."""
     if not body:
         is_rest = model.service_model.resolved_protocol == "rest-xml"
-        return "" if is_rest and model.http["method"] != "GET" else "an empty body"
-    return "an error with a success status" if _find_xml_root(body) in _ERROR_ROOTS else ""
+        if is_rest and model.http["method"] != "GET":
+            return ""
+        return "an empty body"
+    if _find_xml_root(body) not in _ERROR_ROOTS:
+        return ""
+    return "an error with a success status"
 
 
 def _check_json(model: OperationModel, body: bytes) -> str:
@@ -88,7 +96,9 @@ def _check_json(model: OperationModel, body: bytes) -> str:
     if document is None:
         return "a body that is not a JSON object"
     is_error = "__type" in document and document.keys() <= {"__type", "message", "Message"}
-    return "an error with a success status" if is_error else ""
+    if not is_error:
+        return ""
+    return "an error with a success status"
 
 
 def _check_raw_payload(model: OperationModel, response: dict[str, Any]) -> str:
@@ -103,7 +113,9 @@ def _check_raw_payload(model: OperationModel, response: dict[str, Any]) -> str:
 
 def _check_error(model: OperationModel, response: Mapping[str, Any]) -> str:
     """Reject truncated errors and those of a proxy, whose 404 could be read as "deleted"."""
-    status, headers, body = response["status_code"], response["headers"], response["body"].strip()
+    status = response["status_code"]
+    headers = response["headers"]
+    body = response["body"].strip()
     if _is_truncated(body):
         return "a truncated error"
     if _has_request_id(response) or status == _NOT_MODIFIED:
@@ -112,7 +124,8 @@ def _check_error(model: OperationModel, response: Mapping[str, Any]) -> str:
         has_code = b"<Code>" in body
     else:
         has_code = bool((_parse_json_object(body) or {}).keys() & {"__type", "code", "Code"})
-    if has_code or (body and (_ERROR_HEADER in headers or "smithy-protocol" in headers)):
+    has_error_header = _ERROR_HEADER in headers or "smithy-protocol" in headers
+    if has_code or (body and has_error_header):
         return ""
     return f"status {status} with no error code and no request id"
 
@@ -121,7 +134,9 @@ def _is_truncated(body: bytes) -> bool:
     if body.startswith(b"<"):
         # Not parsed: S3 errors echo the object key, which may contain characters that XML forbids.
         root = re.escape(_find_xml_root(body)).encode()
-        return not re.search(rb"(</([\w.-]+:)?%b\s*|<%b\b[^<>]*/)>$" % (root, root), body)
+        closing_tag = rb"</([\w.-]+:)?%b\s*>$" % root
+        self_closing_tag = rb"<%b\b[^<>]*/>$" % root
+        return not (re.search(closing_tag, body) or re.search(self_closing_tag, body))
     return body.startswith(b"{") and _parse_json_object(body) is None
 
 
@@ -151,12 +166,16 @@ def _has_request_id(response: Mapping[str, Any]) -> bool:
 
 
 def _get_payload_name(model: OperationModel) -> str:
-    return str(model.output_shape.serialization.get("payload", "")) if model.output_shape else ""
+    if not model.output_shape:
+        return ""
+    return str(model.output_shape.serialization.get("payload", ""))
 
 
 def _find_xml_root(body: bytes) -> str:
     match = _XML_ROOT.match(body)
-    return match.group(1).decode() if match else ""
+    if not match:
+        return ""
+    return match.group(1).decode()
 
 
 def _parse_json_object(body: bytes) -> dict[str, Any] | None:
@@ -164,4 +183,6 @@ def _parse_json_object(body: bytes) -> dict[str, Any] | None:
         document = json.loads(body)
     except ValueError:
         return None
-    return document if isinstance(document, dict) else None
+    if isinstance(document, dict):
+        return document
+    return None

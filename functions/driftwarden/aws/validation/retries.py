@@ -36,7 +36,8 @@ def stop_retrying_timeouts(
     """Handle botocore's `needs-retry` event: raise a timeout if the endpoint keeps timing out."""
     if isinstance(caught_exception, ConnectTimeoutError | ReadTimeoutError):
         now = time.monotonic()
-        if now - request_dict["context"].setdefault("first_timeout", now) >= _TIMEOUT_RETRY_SECONDS:
+        first_timeout = request_dict["context"].setdefault("first_timeout", now)
+        if now - first_timeout >= _TIMEOUT_RETRY_SECONDS:
             raise caught_exception
 
 
@@ -44,4 +45,5 @@ def _is_transient(response: tuple[Any, dict[str, Any]] | None, caught: Exception
     """Match closed connections and 5xx errors. Timeouts are too slow to retry further."""
     if response is None:
         return isinstance(caught, ConnectionClosedError)
-    return response[1].get("ResponseMetadata", {}).get("HTTPStatusCode") in _TRANSIENT_STATUSES
+    _http_response, parsed = response
+    return parsed.get("ResponseMetadata", {}).get("HTTPStatusCode") in _TRANSIENT_STATUSES

@@ -59,7 +59,8 @@ class _ValidatingParserFactory(ResponseParserFactory):  # type: ignore[misc]
     def create_parser(self, protocol_name: str) -> _ValidatingParser:
         parser = self._parsers.get(protocol_name)
         if parser is None:
-            parser = self._parsers[protocol_name] = _ValidatingParser(super().create_parser(protocol_name))
+            parser = _ValidatingParser(super().create_parser(protocol_name))
+            self._parsers[protocol_name] = parser
         return parser
 
 
@@ -96,7 +97,10 @@ class _ValidatingParser:
         if is_unsupported_service(response):
             metadata = {"HTTPStatusCode": response["status_code"], "HTTPHeaders": {}}
             return "", {"Error": {"Code": "UnknownOperation"}, "ResponseMetadata": metadata}
-        defect = check_http_response(model, response) if model else ""
+
+        defect = ""
+        if model:
+            defect = check_http_response(model, response)
         if defect:
             return defect, {}
         try:
