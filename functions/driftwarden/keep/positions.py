@@ -14,7 +14,7 @@ import yaml
 
 from driftwarden.core.model import Path
 from driftwarden.keep.refusal import Refusal
-from driftwarden.state.template.parser import QUESTION_MARK
+from driftwarden.state.template.parser import QUESTION_MARK, get_function_name
 
 _BEFORE_DASH: Final = re.compile(r"(?:\s|#.*|[!&]\S*)*")
 """The whitespace, comments, tags and anchors that can precede the dash of a list element."""
@@ -103,7 +103,7 @@ class NodeTree:
         else:
             node = self._read_collection(event)
 
-        if function := _get_function_name(event.tag):
+        if function := get_function_name(event.tag):
             node = Node(node.start, node.end, members={function: node})
         if event.anchor:
             self._anchors[event.anchor] = node
@@ -170,16 +170,6 @@ def _skip(pattern: re.Pattern[str], text: str, position: int) -> int:
     if match := pattern.match(text, position):
         return match.end()
     return position
-
-
-def _get_function_name(tag: str | None) -> str | None:
-    """Return the intrinsic function that a tag stands for, such as `Fn::If` for `!If`."""
-    if tag is None or tag == "!" or not tag.startswith("!"):
-        return None
-    name = tag.removeprefix("!")
-    if name in ("Ref", "Condition"):
-        return name
-    return f"Fn::{name}"
 
 
 def _find_member(node: Node, key: str | int) -> Node | None:

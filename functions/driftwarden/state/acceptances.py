@@ -1,7 +1,7 @@
 """Stores who accepted which finding and when, in one object per stack outside `state.json`."""
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -16,7 +16,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.digests import digest_declaration, digest_value
-from driftwarden.state.bucket import FetchedObject, StateBucket
+from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 
 _ADVICE: Final = {
     "corrupt": " Restore an earlier version of it, or accept the values again.",
@@ -39,7 +39,9 @@ class AcceptanceEntry(ExtensibleModel):
 
     def to_acceptance(self) -> Acceptance:
         """Convert to the pipeline's model. An omitted value becomes ABSENT."""
-        value = self.value if "value" in self.model_fields_set else ABSENT
+        value: Any = ABSENT
+        if "value" in self.model_fields_set:
+            value = self.value
         return Acceptance(
             id=digest_value([self.path, self.accepted_at, repr(value)]),
             path=self.path,
@@ -54,7 +56,9 @@ class AcceptanceEntry(ExtensibleModel):
 
     @property
     def has_expired(self) -> bool:
-        return "" < self.expires < datetime.now(UTC).date().isoformat()
+        if not self.expires:
+            return False
+        return self.expires < datetime.now(UTC).date().isoformat()
 
     def is_redeclared(self, record: ResourceState) -> bool:
         """Return whether a deploy replaced the resource, or changed its declaration at the path."""
@@ -155,9 +159,10 @@ def update_acceptances(
             digest = hashlib.sha256(stored.body).hexdigest()[:12]
             with suppress(StateConflict):  # An earlier attempt made the copy.
                 bucket.put(f"{key}.{error.condition}-{digest}", stored.body, etag=None)
+
     resources = {name: entries for name, entries in update(previous.resources).items() if entries}
     body = previous.model_copy(update={"stack_arn": stack_arn, "resources": resources}).to_json_bytes()
-    bucket.put(key, body, etag=stored.etag if stored else None)
+    bucket.put(key, body, etag=get_etag(stored))
 
 
 def merge_entries(
@@ -168,9 +173,13 @@ def merge_entries(
     for name, entries in added.items():
         new = {entry.path: entry for entry in entries}
         old = (entry for entry in current.get(name, ()) if not entry.has_expired)
-        kept = (e for e in old if not any(e.path[: depth + 1] in new for depth in range(len(e.path))))
+        kept = [entry for entry in old if not _is_at_or_below(entry.path, new)]
         merged[name] = [*kept, *new.values()]
     return merged
+
+
+def _is_at_or_below(path: Path, others: Container[Path]) -> bool:
+    return any(path[:length] in others for length in range(1, len(path) + 1))
 
 
 def _convert_entries(
@@ -189,7 +198,9 @@ def _convert_entries(
 def _parse_document(body: bytes, stack_arn: str) -> AcceptanceDocument:
     """Parse the object, without the acceptances of an earlier CloudFormation stack of the same name."""
     document = AcceptanceDocument.parse(body)
-    # Otherwise it would pass for that of an earlier stack, and a revert would remove what it accepts.
+    # Without an ARN, it would pass for an earlier stack's, and a revert would remove what it accepts.
     if stack_arn and not document.stack_arn:
         raise InvalidObjectError(body)
-    return document if document.stack_arn == stack_arn else document.model_copy(update={"resources": {}})
+    if document.stack_arn == stack_arn:
+        return document
+    return document.model_copy(update={"resources": {}})

@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import datetime
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -49,6 +50,20 @@ class FetchedObject:
         return self.origin.etag
 
 
+def get_etag(stored: FetchedObject | None) -> str | None:
+    """Return the `etag` with which `StateBucket.put` replaces an object, or creates a missing one."""
+    if stored is None:
+        return None
+    return stored.etag
+
+
+class _Version(NamedTuple):
+    """A version of an object. A delete marker has no id here."""
+
+    modified_at: datetime
+    id: str | None
+
+
 class StateBucket:
     """Thread-safe access to the state bucket in its own region. S3 errors are raised as StateError."""
 
@@ -69,12 +84,14 @@ class StateBucket:
         with self._translate_errors("HeadBucket", ""):
             try:
                 response = self._retrying_client.head_bucket(**self._bucket_params)
-                headers, self._owner_confirmed = response["ResponseMetadata"]["HTTPHeaders"], True
+                headers = response["ResponseMetadata"]["HTTPHeaders"]
+                self._owner_confirmed = True
             except ClientError as error:
                 if get_error_code(error) in MISSING_BUCKET_CODES:
                     return False
                 metadata = error.response.get("ResponseMetadata", {})
-                headers, status = metadata.get("HTTPHeaders", {}), metadata.get("HTTPStatusCode")
+                headers = metadata.get("HTTPHeaders", {})
+                status = metadata.get("HTTPStatusCode")
                 is_redirected = status in _WRONG_REGION_STATUSES and _REGION_HEADER in headers
                 if status != _FORBIDDEN and not is_redirected:
                     raise
@@ -91,13 +108,16 @@ class StateBucket:
                     return None
                 raise
             body = response["Body"].read(max_bytes)
-        modified = response.get("LastModified")
+
+        last_modified = None
+        if modified := response.get("LastModified"):
+            last_modified = modified.isoformat().replace("+00:00", "Z")
         origin = StateOrigin(
             bucket=self.name,
             key=key,
             etag=response["ETag"],
             version_id=response.get("VersionId"),
-            last_modified=modified.isoformat().replace("+00:00", "Z") if modified else None,
+            last_modified=last_modified,
         )
         return FetchedObject(body=body, origin=origin)
 
@@ -106,15 +126,22 @@ class StateBucket:
         client = self._retrying_client
         with self._translate_errors("ListObjectVersions", key):
             page = client.list_object_versions(**self._bucket_params, Prefix=key, MaxKeys=limit)
-        entries = [
-            *((v["LastModified"], v["VersionId"]) for v in page.get("Versions", ()) if v["Key"] == key),
-            *((m["LastModified"], "") for m in page.get("DeleteMarkers", ()) if m["Key"] == key),
-        ]
+
+        versions = []
+        for entry in page.get("Versions", ()):
+            if entry["Key"] == key:
+                versions.append(_Version(entry["LastModified"], entry["VersionId"]))
+        for marker in page.get("DeleteMarkers", ()):
+            if marker["Key"] == key:
+                versions.append(_Version(marker["LastModified"], id=None))
+
         # Both lists are newest first, and the sort keeps that order within a second.
-        for _, version in sorted(entries, key=lambda entry: entry[0], reverse=True):
-            with self._translate_errors("GetObjectVersion", key):
-                params = {**self._bucket_params, "Key": key, "VersionId": version}
-                body = client.get_object(**params)["Body"].read() if version else b""
+        for version in sorted(versions, key=lambda version: version.modified_at, reverse=True):
+            body = b""
+            if version.id:
+                with self._translate_errors("GetObjectVersion", key):
+                    response = client.get_object(**self._bucket_params, Key=key, VersionId=version.id)
+                    body = response["Body"].read()
             yield body
 
     def list_etags(self, prefix: str) -> dict[str, str]:
@@ -138,7 +165,10 @@ class StateBucket:
         Returns:
             The new ETag.
         """
-        condition: dict[str, Any] = {"IfNoneMatch": "*"} if etag is None else {"IfMatch": etag}
+        condition: dict[str, Any] = {"IfMatch": etag}
+        if etag is None:
+            condition = {"IfNoneMatch": "*"}
+
         with self._translate_errors("PutObject", key):
             try:
                 response = self._single_attempt_client.put_object(
@@ -195,13 +225,21 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
         StateBucketNotFound: No candidate bucket exists.
     """
     account = clients.account_id
-    current, legacy = f"cdkd-state-{account}", f"cdkd-state-{account}-{clients.region}"
+    current = f"cdkd-state-{account}"
+    legacy = f"cdkd-state-{account}-{clients.region}"
     deprecation = f"The state bucket {legacy} has a deprecated name; move the state to {current}."
-    for name in (explicit,) if explicit else (current, legacy):
-        if (bucket := StateBucket(clients, name)).locate():
-            bucket.warnings = () if name != legacy or explicit else (deprecation,)
+    names = [current, legacy]
+    if explicit:
+        names = [explicit]
+
+    for name in names:
+        bucket = StateBucket(clients, name)
+        if bucket.locate():
+            if name == legacy and not explicit:
+                bucket.warnings = (deprecation,)
             return bucket
-    tried = format_untrusted(explicit) if explicit else f"{current}, then {legacy}"
+
+    tried = ", then ".join(format_untrusted(name) for name in names)
     raise StateBucketNotFound(
         f"There is no state bucket (tried: {tried}). Name it with --state-bucket or CDKD_STATE_BUCKET, or "
         "with the setting state_bucket."
@@ -210,6 +248,7 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
 
 def find_control_bucket(clients: Clients, name: str) -> StateBucket:
     """Locate a control bucket with HeadBucket. Raises StateBucketNotFound if it does not exist."""
-    if (bucket := StateBucket(clients, name)).locate():
+    bucket = StateBucket(clients, name)
+    if bucket.locate():
         return bucket
     raise StateBucketNotFound(f"The control bucket {format_untrusted(name)} does not exist. Check its name.")

@@ -79,12 +79,16 @@ class ControlStore:
     @property
     def kind(self) -> SourceKind:
         """The source of the stacks that the store is for."""
-        return SourceKind.CDKD if isinstance(self._keys, StateKeys) else SourceKind.CLOUDFORMATION
+        if isinstance(self._keys, StateKeys):
+            return SourceKind.CDKD
+        return SourceKind.CLOUDFORMATION
 
     def fetch_rule_file(self) -> FetchedObject | None:
         """Return `ignore.toml` as UTF-8, if it exists. Raises StateError if it could not be read."""
         stored = self.bucket.get(self._keys.ignore_rules)
-        return stored and replace(stored, body=convert_to_utf8(stored.body))
+        if stored is None:
+            return None
+        return replace(stored, body=convert_to_utf8(stored.body))
 
     def save_rule_file(self, body: bytes, etag: str | None) -> None:
         """Replace the `ignore.toml` that has this ETag, or create it. Raises like `StateBucket.put`."""
@@ -92,7 +96,9 @@ class ControlStore:
 
     def load_rule_file(self) -> RuleFile:
         """Load `ignore.toml`, or its last valid version. Raises StateError if it could not be read."""
-        stored = self.fetch_rule_file() if self.has_bucket else None
+        if not self.has_bucket:
+            return RuleFile()
+        stored = self.fetch_rule_file()
         if stored is None:
             return RuleFile()
         try:
@@ -117,11 +123,14 @@ class ControlStore:
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:
         """Read the stack's lock. The status is empty if the lock is missing, expired or inaccessible."""
+        if not self.has_bucket:
+            return LockStatus()
         key = self._keys.build_lock_key(ref)
         try:
-            lock = read_lock(self.bucket, key) if self.has_bucket else None
+            lock = read_lock(self.bucket, key)
         except StateError:
             return LockStatus()
+
         if lock and lock.body is None:
             # The finding history recognizes this notice by its text. Other words would alert it again.
             return LockStatus(
@@ -130,9 +139,11 @@ class ControlStore:
             )
         if lock is None or lock.body is None or lock.body.expires_at <= self._clock() * 1000:
             return LockStatus()
+
         operation = lock.body.describe_revert() or lock.body.operation
-        name = f" for {operation}" if isinstance(operation, str) else ""
-        return LockStatus(activity=f"the stack is locked{name}")
+        if isinstance(operation, str):
+            return LockStatus(activity=f"the stack is locked for {operation}")
+        return LockStatus(activity="the stack is locked")
 
     def lock(self, ref: StackRef, operation: LockOperation, plan_id: str = "") -> StackLock:
         """Return a context manager that acquires the stack's lock on entry."""
@@ -166,14 +177,17 @@ class ControlStore:
         """Delete a resource's acceptance at a path. Raises like `update_acceptances`."""
 
         def remove(current: ResourceEntries) -> ResourceEntries:
-            return current | {logical_id: [e for e in current.get(logical_id, ()) if e.path != path]}
+            kept = [entry for entry in current.get(logical_id, ()) if entry.path != path]
+            return current | {logical_id: kept}
 
         update_acceptances(self.bucket, self._keys.build_acceptances_key(ref), stack_arn, remove)
 
     def load_unconfirmed(self, ref: StackRef) -> list[UnconfirmedRevert]:
         """Return the stack's recent unconfirmed reverts. Raises StateError if they cannot be loaded."""
         key = self._keys.build_unconfirmed_key(ref)
-        return self._load(key, UnconfirmedDocument(reverts=[])).list_recent() if self.has_bucket else []
+        if not self.has_bucket:
+            return []
+        return self._load(key, UnconfirmedDocument(reverts=[])).list_recent()
 
     def add_unconfirmed(self, ref: StackRef, added: Sequence[UnconfirmedRevert]) -> None:
         """Record unconfirmed reverts. Call it under the stack's lock. Raises like `save_unconfirmed`."""
@@ -182,8 +196,10 @@ class ControlStore:
     def _load(self, key: str, empty: M) -> M:
         """Return the stored object, or `empty`. Raises StateError if it is unreadable or invalid."""
         stored = self.bucket.get(key)
+        if not stored:
+            return empty
         try:
-            return empty.parse(stored.body) if stored else empty
+            return empty.parse(stored.body)
         except InvalidObjectError as error:
             raise StateError(f"{format_s3_uri(self.bucket.name, key)} {error}.") from None
 
@@ -196,5 +212,7 @@ def open_control_store(clients: Clients, bucket: str | None, account: str = "") 
         bucket: Its name. If None, the store is empty.
         account: The account of the stacks. The rule file needs none.
     """
-    get_bucket = cache(partial(find_control_bucket, clients, bucket)) if bucket else None
+    get_bucket = None
+    if bucket:
+        get_bucket = cache(partial(find_control_bucket, clients, bucket))
     return ControlStore(get_bucket, ControlKeys(account))

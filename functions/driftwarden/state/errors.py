@@ -118,10 +118,10 @@ def _translate_other_code(error: ClientError, call: StateBucketCall) -> StateErr
 
 
 def _translate_access_denied(error: ClientError, call: StateBucketCall) -> StateBucketError:
-    list_permission = (
-        " and s3:ListBucket, without which S3 hides whether an object exists" if call.key else ""
-    )
-    action = f"Allow the caller {call.action}{list_permission}"
+    action = f"Allow the caller {call.action}"
+    if call.key:
+        action += " and s3:ListBucket, without which S3 hides whether an object exists"
+
     if call.owner_confirmed:
         advice = f"{action}. A bucket encrypted with a KMS key also needs the permission to use that key."
     else:

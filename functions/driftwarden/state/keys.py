@@ -14,8 +14,9 @@ class StateKeys:
     """Builds and parses keys under one prefix. Slashes around the prefix are ignored."""
 
     def __init__(self, prefix: str = DEFAULT_PREFIX) -> None:
-        stripped = prefix.strip("/")
-        self.root = f"{stripped}/" if stripped else ""
+        self.root = prefix.strip("/")
+        if self.root:
+            self.root += "/"
 
     def build_state_key(self, ref: StackRef) -> str:
         return f"{self.build_stack_prefix(ref.name)}{ref.region}/{_STATE_FILE}"

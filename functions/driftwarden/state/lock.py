@@ -56,7 +56,9 @@ class LockBody(BaseModel):
 
     def describe_revert(self) -> str:
         """Name the approved revert that holds the lock, or return "" for any other holder."""
-        return f"the revert of plan {format_untrusted(self.plan_id)}" if self.plan_id else ""
+        if not self.plan_id:
+            return ""
+        return f"the revert of plan {format_untrusted(self.plan_id)}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,12 +119,14 @@ class StackLock:
         self._bucket = bucket
         self._key = key
         self._ref = ref
-        self._purpose = {"operation": operation} | ({"planId": plan_id} if plan_id else {})
+        self._purpose: dict[str, str] = {"operation": operation}
+        if plan_id:
+            self._purpose["planId"] = plan_id
         self._clock = clock
         self._renew_every = renew_every
-        self._etag: str | None = None
+        self._etag: str | None = None  # Set while the lock is held.
         self._expires_at = 0.0
-        self._may_exist = False
+        self._may_exist = False  # Whether a write was sent, even if its response was lost.
         self._mutex = threading.RLock()
         self._stop = threading.Event()
         self._renewal_thread = threading.Thread(
@@ -272,8 +276,7 @@ class StackLock:
     def _build_lost_error(self) -> LockHeld:
         return LockHeld(
             f"The lock of stack {format_stack_name(self._ref)} is not held any more: "
-            f"it expired or was taken by "
-            "another process. Nothing more is written; run the command again."
+            "it expired or was taken by another process. Nothing more is written; run the command again."
         )
 
     def _format_age(self, body: LockBody) -> str:

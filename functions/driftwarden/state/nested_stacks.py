@@ -44,7 +44,8 @@ def add_ancestor_regions(state: StackState, fetch: StateFetcher) -> StackState:
             )
             break
         regions |= {ref.region, *body.get_source_regions()}
-        ref, child = body.get_parent(ref.region), f"an ancestor of {format_stack_name(state.ref)}"
+        ref = body.get_parent(ref.region)
+        child = f"an ancestor of {format_stack_name(state.ref)}"
     return replace(
         state,
         foreign_regions=frozenset(regions - {state.ref.region}),

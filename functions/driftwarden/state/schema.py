@@ -147,12 +147,19 @@ class StackBody(StateModel):
     def get_source_regions(self) -> frozenset[str]:
         """Return the regions from which the stack reads outputs or exports."""
         reads = [*(self.imports or ()), *(self.output_reads or ())]
-        regions = (UNKNOWN_REGION if read is None else read.source_region for read in reads)
-        return frozenset(region for region in regions if region)
+        regions = set()
+        for read in reads:
+            if read is None:  # The entry is malformed.
+                regions.add(UNKNOWN_REGION)
+            elif read.source_region:
+                regions.add(read.source_region)
+        return frozenset(regions)
 
     def get_parent(self, region: str) -> StackRef | None:
         """Return the parent stack, if any. `region` is the default for a missing `parentRegion`."""
-        return StackRef(self.parent_stack, self.parent_region or region) if self.parent_stack else None
+        if not self.parent_stack:
+            return None
+        return StackRef(self.parent_stack, self.parent_region or region)
 
 
 def decode_document(body: bytes, ref: StackRef, origin: StateOrigin) -> dict[str, Any]:
@@ -207,7 +214,9 @@ def check_version_writable(state: StackState) -> None:
 
 
 def _check_version(version: Any, min_reader_version: Any, subject: str) -> None:
-    needed = min_reader_version if type(version) is int and version > NEWEST_VERSION else version
+    needed = version
+    if type(version) is int and version > NEWEST_VERSION:
+        needed = min_reader_version
     if type(needed) is int and 1 <= needed <= NEWEST_VERSION:
         return
     if type(version) is int and abs(version) < _MAX_PLAUSIBLE_VERSION:
@@ -254,10 +263,12 @@ def _parse_resources(
 
 
 def _build_unreadable_row(logical_id: str, row: Any, error: ValidationError) -> UnreadableRow:
-    resource_type = row.get("resourceType") if isinstance(row, dict) else None
+    resource_type = ""
+    if isinstance(row, dict) and isinstance(row.get("resourceType"), str):
+        resource_type = row["resourceType"]
     return UnreadableRow(
         logical_id=logical_id,
-        resource_type=resource_type if isinstance(resource_type, str) else "",
+        resource_type=resource_type,
         cause=NotComparedCause.UNREADABLE_RECORD,
         reason=_describe_error(error),
     )
@@ -270,10 +281,14 @@ def _describe_error(error: ValidationError) -> str:
     name = problem["loc"][0]
     if problem["type"] in {"missing", "string_too_short"}:
         return f"the row has no {name}"
-    return f"the row's {name} is not {'text' if problem['type'] == 'string_type' else 'an object'}"
+    if problem["type"] == "string_type":
+        return f"the row's {name} is not text"
+    return f"the row's {name} is not an object"
 
 
 def get_legacy_region(document: Mapping[str, Any]) -> str:
     """Return the document's region, or an empty string if invalid, so that messages never echo it."""
     region = document.get("region")
-    return region if isinstance(region, str) and re.fullmatch(REGION_PATTERN, region) else ""
+    if isinstance(region, str) and re.fullmatch(REGION_PATTERN, region):
+        return region
+    return ""

@@ -21,17 +21,20 @@ def find_secret_leaks(
     redactor: Redactor,
 ) -> list[str]:
     """Return a `path: reason` message for each change that must not be written. Values are omitted."""
-    return [
-        f"{redactor.sanitize_text('.'.join(map(str, path)))}: {reason}"
-        for path in iter_differing_paths(before, after, ())
-        if (reason := _check_change(path, get_value(before, path), get_value(after, path), records, redactor))
-    ]
+    leaks = []
+    for path in iter_differing_paths(before, after, ()):
+        reason = _check_change(path, get_value(before, path), get_value(after, path), records, redactor)
+        if reason:
+            location = redactor.sanitize_text(".".join(map(str, path)))
+            leaks.append(f"{location}: {reason}")
+    return leaks
 
 
 def _check_change(
     path: Path, old_value: Any, new_value: Any, records: Mapping[str, ResourceState], redactor: Redactor
 ) -> str:
-    if len(path) > 3 and path[0] == "resources" and path[2] in _PROPERTY_FIELDS:  # noqa: PLR2004
-        record = records.get(str(path[1]), _EMPTY_RECORD)
-        return check_state_write(record, path[3:], old_value, new_value, redactor)
+    match path:
+        case ("resources", logical_id, field, *property_path) if field in _PROPERTY_FIELDS and property_path:
+            record = records.get(str(logical_id), _EMPTY_RECORD)
+            return check_state_write(record, tuple(property_path), old_value, new_value, redactor)
     return check_state_write(_EMPTY_RECORD, path, old_value, new_value, redactor)

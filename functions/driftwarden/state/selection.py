@@ -20,12 +20,17 @@ def select_stacks(
     stacks: Sequence[StackRef], name: str, region: str | None, *, nested: bool
 ) -> tuple[StackRef, ...]:
     """Select from a listing. See `StackSource.select`."""
-    query = StackQuery(name, regions=[region] if region else ())
-    selected: dict[StackRef, None] = {}
-    for match in sorted(ref for ref in stacks if query.matches(StackId.from_ref(ref, ""))):
-        descendants = sorted(ref for ref in stacks if ref.is_nested_in(match)) if nested else []
-        selected.update(dict.fromkeys([match, *descendants]))
-    return tuple(selected)
+    query = StackQuery(name)
+    if region:
+        query = StackQuery(name, regions=[region])
+    matches = sorted(ref for ref in stacks if query.matches(StackId.from_ref(ref, "")))
+
+    selected = []
+    for match in matches:
+        selected.append(match)
+        if nested:
+            selected += sorted(ref for ref in stacks if ref.is_nested_in(match))
+    return tuple(dict.fromkeys(selected))
 
 
 def search_stacks(stacks: Sequence[S], path: str, search: Callable[[S], T]) -> dict[S, T]:

@@ -1,4 +1,8 @@
-"""Listing, loading and saving of stack state in a state bucket."""
+"""List, load and save cdkd's state files in its state bucket.
+
+A stack's file is `PREFIX/NAME/REGION/state.json`. Early versions of cdkd wrote "legacy" state, whose key has
+no region.
+"""
 
 from __future__ import annotations
 
@@ -100,7 +104,10 @@ class StateStore(StackSource):
 
     def select(self, name: str, region: str | None = None, *, nested: bool = False) -> tuple[StackRef, ...]:
         """See `StackSource.select`. For a name, only the keys with its prefix are listed."""
-        stacks = self.list_stacks() if is_pattern(name) else self._list_by_name(name, nested=nested)
+        if is_pattern(name):
+            stacks = self.list_stacks()
+        else:
+            stacks = self._list_by_name(name, nested=nested)
         return select_stacks(stacks, name, region, nested=nested)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
@@ -137,7 +144,8 @@ class StateStore(StackSource):
 
     def load_document(self, ref: StackRef) -> Mapping[str, Any]:
         """Load a stack's decoded state file. Raises like `load`."""
-        return self._fetch(ref)[1]
+        _, document = self._fetch(ref)
+        return document
 
     def update_baselines(
         self, state: StackState, edit: DocumentEdit, lock: StackLock, redactor: Redactor
@@ -191,8 +199,7 @@ class StateStore(StackSource):
         except StateConflict as error:
             raise StateConflict(
                 f"The state of stack {format_stack_name(ref)} changed since it was read; "
-                f"nothing was written. "
-                "Run the command again to work on the new state."
+                "nothing was written. Run the command again to work on the new state."
             ) from error
 
     def _migrate(self, state: StackState, key: str, body: bytes) -> None:
@@ -217,16 +224,25 @@ class StateStore(StackSource):
 
     def _list_by_name(self, name: str, *, nested: bool) -> tuple[StackRef, ...]:
         prefix = self._keys.build_stack_prefix(name)
-        return tuple(self._list(prefix.removesuffix("/") if nested else prefix))
+        if nested:
+            prefix = prefix.removesuffix("/")  # The prefix `Shop` also covers `Shop~Jobs/`.
+        return tuple(self._list(prefix))
 
     def _list(self, prefix: str) -> dict[StackRef, str]:
-        etags = self.bucket.list_etags(prefix)
-        refs = {ref: etag for key, etag in etags.items() if (ref := self._keys.parse(key))}
-        regional = {ref for ref in refs if ref.region}
-        legacy = {StackRef(ref.name, self._read_legacy_region(ref.name)) for ref in refs.keys() - regional}
-        migrated = {ref.name for ref in regional}
-        legacy = {ref for ref in legacy if ref.region or ref.name not in migrated}
-        return {ref: refs.get(ref, "") for ref in sorted(regional | legacy)}
+        """Return the ETag of each stack below a key prefix. See `list_revisions`."""
+        etags = {}
+        for key, etag in self.bucket.list_etags(prefix).items():
+            if ref := self._keys.parse(key):
+                etags[ref] = etag
+
+        stacks = {ref for ref in etags if ref.region}
+        migrated_names = {ref.name for ref in stacks}
+        legacy_names = [ref.name for ref in etags if not ref.region]
+        for name in legacy_names:
+            region = self._read_legacy_region(name)
+            if region or name not in migrated_names:
+                stacks.add(StackRef(name, region))
+        return {ref: etags.get(ref, "") for ref in sorted(stacks)}
 
     def _read_legacy_region(self, name: str) -> str:
         stored = self.bucket.get(self._keys.build_legacy_state_key(name), _MAX_LISTED_BYTES)
@@ -238,7 +254,9 @@ class StateStore(StackSource):
             return ""
 
     def _fetch(self, ref: StackRef) -> tuple[FetchedObject, dict[str, Any]]:
-        stored = self.bucket.get(self._keys.build_state_key(ref)) if ref.region else None
+        stored = None
+        if ref.region:
+            stored = self.bucket.get(self._keys.build_state_key(ref))
         if stored is None:
             return self._fetch_legacy(ref)
         return stored, decode_document(stored.body, ref, stored.origin)
@@ -252,8 +270,7 @@ class StateStore(StackSource):
         if not region:
             raise StateUnreadable(
                 f"The state of stack {format_stack_name(ref)} is a legacy record that names no region, "
-                f"so its "
-                "resources cannot be located. cdkd migrates the record when you next deploy a change."
+                "so its resources cannot be located. cdkd migrates the record when you next deploy a change."
             )
         if region != ref.region:
             raise self._build_not_found_error(ref)

@@ -12,7 +12,7 @@ from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.state.bucket import StateBucket
+from driftwarden.state.bucket import StateBucket, get_etag
 
 _RETENTION: Final = timedelta(days=7)
 
@@ -35,13 +35,16 @@ def save_unconfirmed(bucket: StateBucket, key: str, added: Sequence[UnconfirmedR
     Raises:
         StateError: An S3 call failed, or the object was modified concurrently or has a newer version.
     """
-    stored, document = bucket.get(key), UnconfirmedDocument(reverts=[])
+    stored = bucket.get(key)
+    document = UnconfirmedDocument(reverts=[])
     try:
-        document = UnconfirmedDocument.parse(stored.body) if stored else document
+        if stored:
+            document = UnconfirmedDocument.parse(stored.body)
     except InvalidObjectError as error:
         if error.is_newer:
             raise StateError(f"{format_s3_uri(bucket.name, key)} {error}.") from None
+
     replaced = {(revert.logical_id, revert.path) for revert in added}
     kept = [revert for revert in document.list_recent() if (revert.logical_id, revert.path) not in replaced]
     body = document.model_copy(update={"reverts": [*kept, *added]}).to_json_bytes()
-    bucket.put(key, body, etag=stored.etag if stored else None)
+    bucket.put(key, body, etag=get_etag(stored))

@@ -44,9 +44,9 @@ _NO_SUCH_STACK: Final = re.compile("does not exist|at 'stackName' failed to sati
 
 def is_missing_stack(error: Exception) -> bool:
     """Return whether an AWS error says that the requested stack does not exist."""
-    return get_error_code(error) == "ValidationError" and bool(
-        _NO_SUCH_STACK.search(get_error_message(error))
-    )
+    if get_error_code(error) != "ValidationError":
+        return False
+    return bool(_NO_SUCH_STACK.search(get_error_message(error)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,9 @@ class StackApi:
 
     def get_template(self, stack: str, change_set: str = "") -> str | Item:
         """Return the template with its transforms expanded. boto3 parses JSON, and returns YAML as text."""
-        request = {"StackName": stack, **({"ChangeSetName": change_set} if change_set else {})}
+        request = {"StackName": stack}
+        if change_set:
+            request["ChangeSetName"] = change_set
         with self._guard_request("GetTemplate", stack):
             body: str | Item = self._client.get_template(**request, TemplateStage="Processed")["TemplateBody"]
         return body
@@ -128,7 +130,10 @@ class StackApi:
     def _guard_request(self, operation: str, stack: str) -> Iterator[None]:
         """Wait for the operation's quota, and translate the errors of the block."""
         action = f"cloudformation:{operation}"
-        request = f"{action} on {format_untrusted(stack)}" if stack else f"{action} in {self.region}"
+        request = f"{action} in {self.region}"
+        if stack:
+            request = f"{action} on {format_untrusted(stack)}"
+
         try:
             self._wait(operation)
             yield
@@ -138,7 +143,9 @@ class StackApi:
                 raise self.build_not_found_error(stack) from error
             if code == "ChangeSetNotFound":
                 raise StateError(f"Stack {format_untrusted(stack)} has no such change set.") from error
-            advice = f"Allow the caller {action}" if code in ACCESS_DENIED_CODES else "Try again later"
+            advice = "Try again later"
+            if code in ACCESS_DENIED_CODES:
+                advice = f"Allow the caller {action}"
             cause = format_untrusted(format_aws_error(error), 500)
             raise StateError(f"{request} failed ({cause}). {advice}.") from error
         except LookupError as error:

@@ -1,4 +1,8 @@
-"""Finds the stacks of one region, and names nested stacks `{parent}~{logicalId}` as cdkd does."""
+"""Finds the stacks of one region, and names nested stacks `{parent}~{logicalId}` as cdkd does.
+
+For example, CloudFormation's `Shop-Jobs-1A2B3C` is `Shop~Jobs`. Its "lineage" is the list of stacks from the
+root down to it.
+"""
 
 from __future__ import annotations
 
@@ -85,14 +89,18 @@ class StackCatalog:
 
         def list_children(arn: str) -> Mapping[str, str]:
             with suppress(StateNotFound):
-                return self.get_contents(stack if arn == stack.arn else self.describe(arn)).list_children()
+                parent = stack
+                if arn != stack.arn:
+                    parent = self.describe(arn)
+                return self.get_contents(parent).list_children()
             return {}
 
-        return [found for found, _ in _walk(name, stack.arn, list_children)][1:]
+        return [found for found, _ in _walk(name, stack.arn, list_children) if found != name]
 
     def list_by_arn(self) -> dict[str, StackDescription]:
         """Return the summary of every deployed stack by ARN."""
-        return {s.arn: s for s in map(StackDescription, self.api.list_stacks()) if not s.is_empty}
+        stacks = [StackDescription(summary) for summary in self.api.list_stacks()]
+        return {stack.arn: stack for stack in stacks if not stack.is_empty}
 
     def list_stacks(self) -> dict[str, StackDescription]:
         """Return the summary of every deployed stack by name. Lists only the resources of parent stacks."""
@@ -103,16 +111,22 @@ class StackCatalog:
                 children[parent.arn] = self.get_contents(parent).list_children()
             except StateError as error:
                 self.warnings.append(f"The stacks nested in {parent.name} are not listed: {error}")
+
         nested = {arn for arns in children.values() for arn in arns.values()}
         # A resource list that is unreadable or still changing does not show that a stack was retained.
         unsettled = {arn for arn, stack in stacks.items() if arn not in children or stack.is_deploying}
-        return {
-            name: stacks[arn]
-            for root in stacks.values()
-            if root.arn not in nested and root.parent_arn not in unsettled
-            for name, arn in _walk(root.name, root.arn, lambda parent: children.get(parent, {}))
-            if arn in stacks
-        }
+        roots = [
+            stack
+            for stack in stacks.values()
+            if stack.arn not in nested and stack.parent_arn not in unsettled
+        ]
+
+        by_name = {}
+        for root in roots:
+            for name, arn in _walk(root.name, root.arn, lambda parent: children.get(parent, {})):
+                if arn in stacks:
+                    by_name[name] = stacks[arn]
+        return by_name
 
     def list_exports(self, importer: StackDescription) -> Mapping[str, str]:
         """Return the exports. One in use cannot change, so only a newer deployment needs a new listing."""
@@ -129,12 +143,20 @@ class StackCatalog:
 
 
 def _find_possible_parents(stacks: Mapping[str, StackDescription]) -> list[StackDescription]:
-    """`ParentId` is an optional field, so also consider that a generated name starts with the parent's."""
-    hints = {stack.parent_arn for stack in stacks.values()}
+    """Return the stacks that may have nested stacks.
+
+    `ParentId` is an optional field. Without it, `Shop-Jobs-1A2B3C` suggests that `Shop` is a parent.
+    """
+    parent_arns = set()
+    parent_names = set()
     for stack in stacks.values():
-        if not stack.parent_arn:
-            hints.update(stack.name.rsplit("-", count)[0] for count in range(2, stack.name.count("-") + 1))
-    return [stack for stack in stacks.values() if hints & {stack.arn, stack.name}]
+        if stack.parent_arn:
+            parent_arns.add(stack.parent_arn)
+            continue
+        segments = stack.name.split("-")
+        for length in range(1, len(segments) - 1):
+            parent_names.add("-".join(segments[:length]))
+    return [stack for stack in stacks.values() if stack.arn in parent_arns or stack.name in parent_names]
 
 
 def _walk(

@@ -33,6 +33,7 @@ class StackContents:
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
         self._events_error = ""
         self._history: ResourceHistory | None = None
+        # The `ResourceProperties` of the events read so far, by logical id and physical id.
         self._deployed: dict[tuple[str, str], str] = {}
         self._attempted: dict[tuple[str, str], str] = {}
 
@@ -54,13 +55,13 @@ class StackContents:
 
     def list_children(self) -> dict[str, str]:
         """Return the ARN of each directly nested stack by logical id."""
-        return {
-            name: row["PhysicalResourceId"]
-            for name, row in self.list_resources().items()
-            if row["ResourceType"] == NESTED_STACK_TYPE
-            and row.get("PhysicalResourceId")
-            and row["ResourceStatus"] != "DELETE_COMPLETE"
-        }
+        children = {}
+        for logical_id, row in self.list_resources().items():
+            if row["ResourceType"] != NESTED_STACK_TYPE:
+                continue
+            if row.get("PhysicalResourceId") and row["ResourceStatus"] != "DELETE_COMPLETE":
+                children[logical_id] = row["PhysicalResourceId"]
+        return children
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
         """Implement `StackState.iter_versions`."""
@@ -81,18 +82,24 @@ class StackContents:
         return self._find_properties(logical_id, self._attempted)
 
     def _find_properties(self, logical_id: str, recorded: dict[tuple[str, str], str]) -> Item | None:
-        key = (logical_id, self.list_resources().get(logical_id, {}).get("PhysicalResourceId", ""))
+        row = self.list_resources().get(logical_id, {})
+        key = (logical_id, row.get("PhysicalResourceId", ""))
         with self._lock:
             self._read_events_until(key)
         try:
             properties = orjson.loads(recorded.get(key, ""))
         except orjson.JSONDecodeError:
             return None
-        return properties if isinstance(properties, dict) else None
+        if isinstance(properties, dict):
+            return properties
+        return None
 
     def _read_events_until(self, key: tuple[str, str]) -> None:
         try:
-            while key not in self._deployed and (event := next(self._events, None)):
+            while key not in self._deployed:
+                event = next(self._events, None)
+                if not event:
+                    break
                 resource = (event.get("LogicalResourceId", ""), event.get("PhysicalResourceId", ""))
                 properties = event.get("ResourceProperties", "")
                 if is_stable_status(event.get("ResourceStatus", "")):

@@ -57,9 +57,8 @@ class StackDescription:
 
         Those are not hashed themselves: the revision is published, and they can contain guessable secrets.
         """
-        return hashlib.sha256(f"{self.arn} {self.status} {self.updated_at.timestamp()}".encode()).hexdigest()[
-            :32
-        ]
+        text = f"{self.arn} {self.status} {self.updated_at.timestamp()}"
+        return hashlib.sha256(text.encode()).hexdigest()[:32]
 
     def get_earliest_resolution(self, deployed_at: datetime) -> datetime:
         """Return the earliest time at which a resource's dynamic references can have been resolved.
@@ -68,7 +67,10 @@ class StackDescription:
         before it (CloudFormation user guide, "Get a secure string value").
         """
         was_rolled_back = "ROLLBACK" in self.status and deployed_at >= self.updated_at
-        return self.item["CreationTime"] if was_rolled_back else deployed_at
+        if not was_rolled_back:
+            return deployed_at
+        created_at: datetime = self.item["CreationTime"]
+        return created_at
 
     @property
     def is_empty(self) -> bool:

@@ -62,13 +62,15 @@ class FailedStackLoader:
         self._stack = stack
         self._contents = contents
         self._declared = contents.get_template().resources
-        self._rows = {name: row for name, row in contents.list_resources().items() if self._is_left(row)}
-        # An update deletes resources last, so the stack can have some that its template lacks.
-        self._undeclared = {
-            name
-            for name, row in self._rows.items()
-            if name not in self._declared and row["ResourceType"] != NESTED_STACK_TYPE
+        self._rows = {
+            name: row for name, row in contents.list_resources().items() if self._remains_in_stack(row)
         }
+        # An update deletes resources last, so the stack can have some that its template lacks.
+        self._undeclared = set()
+        for name, row in self._rows.items():
+            if name not in self._declared and row["ResourceType"] != NESTED_STACK_TYPE:
+                self._undeclared.add(name)
+
         recorded = self._find_recorded(self._undeclared, contents.find_deployed_properties)
         self._unrecorded = self._undeclared - recorded.keys()
         self._loader = loader.with_properties({name: recorded.get(name, {}) for name in self._undeclared})
@@ -110,7 +112,7 @@ class FailedStackLoader:
     def _select(self, predicate: Callable[[Item], bool]) -> frozenset[str]:
         return frozenset(name for name, row in self._rows.items() if predicate(row))
 
-    def _is_left(self, row: Item) -> bool:
+    def _remains_in_stack(self, row: Item) -> bool:
         status = row["ResourceStatus"]
         if row["LogicalResourceId"] not in self._declared:
             # An update has released the resource, or a rollback has undone its import.

@@ -10,6 +10,7 @@ from __future__ import annotations
 import threading
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from enum import Enum, auto
 from itertools import count, islice
 from typing import Final
 
@@ -24,6 +25,13 @@ _TAGGING: Final = "Apply stack-level tags to imported resource"
 """The reason of the update that ends each import. It leaves the status UPDATE_COMPLETE."""
 
 
+class _Start(Enum):
+    """How a resource entered the stack. It has no earlier version."""
+
+    CREATED = auto()
+    IMPORTED = auto()
+
+
 class ResourceHistory:
     """Thread-safe. Reads the events once, and only as far back as needed. It can hold secrets."""
 
@@ -34,25 +42,32 @@ class ResourceHistory:
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
         self._error = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
         self._is_rolled_back = False
-        self._versions: defaultdict[str, list[str | Marker | None]] = defaultdict(list)
-        """The `ResourceProperties` by logical id, with ABSENT for a creation and None for an import."""
+        self._versions: defaultdict[str, list[str | _Start]] = defaultdict(list)
+        """By logical id, each version's `ResourceProperties`, newest first, and then the resource's start."""
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
         """Implement `StackState.iter_versions`."""
         for index in count():
             version = self._get_version(logical_id, index)
-            if not isinstance(version, str):
-                if version is ABSENT:
-                    yield ABSENT
+            if version is _Start.CREATED:
+                yield ABSENT
+            if isinstance(version, _Start):
                 return
-            properties = try_parse_json(version)
-            yield properties if isinstance(properties, Mapping) else UNKNOWN
 
-    def _get_version(self, logical_id: str, index: int) -> str | Marker | None:
+            properties = try_parse_json(version)
+            if isinstance(properties, Mapping):
+                yield properties
+            else:
+                yield UNKNOWN
+
+    def _get_version(self, logical_id: str, index: int) -> str | _Start:
         with self._lock:
             versions = self._versions[logical_id]
             try:
-                while len(versions) <= index and (event := next(self._events, None)):
+                while len(versions) <= index:
+                    event = next(self._events, None)
+                    if not event:
+                        break
                     self._add(event)
             except StateError as error:
                 self._error = str(error).rstrip(".")
@@ -66,25 +81,30 @@ class ResourceHistory:
             self._is_rolled_back = "ROLLBACK" in status
         elif status == "REVIEW_IN_PROGRESS" or (status, reason) == ("CREATE_IN_PROGRESS", "User Initiated"):
             # The stack starts here, so a deployed resource without an import was created.
-            for versions in filter(None, self._versions.values()):
-                versions.append(ABSENT)
+            for versions in self._versions.values():
+                if versions:
+                    versions.append(_Start.CREATED)
 
     def _add(self, event: Item) -> None:
-        name, physical_id = event.get("LogicalResourceId", ""), event.get("PhysicalResourceId")
-        status, reason = event.get("ResourceStatus", ""), event.get("ResourceStatusReason", "")
-        versions, properties = self._versions[name], event.get("ResourceProperties", "")
+        name = event.get("LogicalResourceId", "")
+        physical_id = event.get("PhysicalResourceId")
+        status = event.get("ResourceStatus", "")
+        reason = event.get("ResourceStatusReason", "")
+        versions = self._versions[name]
+        properties = event.get("ResourceProperties", "")
         is_current = physical_id == self._rows.get(name, {}).get("PhysicalResourceId")
+
         if physical_id == self._arn:
             self._add_stack_event(status, reason)
         elif status == "IMPORT_COMPLETE":
-            versions += [properties, None]
+            versions += [properties, _Start.IMPORTED]
         elif reason.startswith(_TAGGING):
-            versions.append(None)
+            versions.append(_Start.IMPORTED)
         elif status == "CREATE_COMPLETE":
-            versions.append(ABSENT)
+            versions.append(_Start.CREATED)
         elif self._is_rolled_back:
             return  # A rollback can skip a resource, and still report UPDATE_COMPLETE.
         elif status == "UPDATE_COMPLETE":
             versions.append(properties)
         elif reason.startswith(_REPLACEMENT) and not is_current:
-            versions.append(ABSENT)
+            versions.append(_Start.CREATED)

@@ -1,4 +1,8 @@
-"""Builds a stack's resource states from its template, and answers the resolver's lookups from AWS."""
+"""Builds a stack's resource states from its template, and answers the resolver's lookups from AWS.
+
+A "row" is a resource's entry in `ListStackResources`, and a "record" is its `ResourceState`. A "lookup" gets
+a value that the template does not contain, such as an export or another stack's output.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ from driftwarden.secrets import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
-from driftwarden.state.template.inputs import Lookups, StackInputs, ValueUnavailable
+from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs, ValueUnavailable
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
 
@@ -56,6 +60,7 @@ class StackLoader(Lookups):
         self._producers = producers or ProducerCache()
         self._secret_outputs: dict[str, bool] = {}
         self._children: dict[str, StackLoader | StateError] = {}
+
         ids = {
             name: row["PhysicalResourceId"]
             for name, row in self._rows.items()
@@ -72,7 +77,7 @@ class StackLoader(Lookups):
             secrets = self.resolver.get_secret_parameters(logical_id)
         else:
             # A deployment is removing the nested stack, so the origin of its parameters is unknown.
-            secrets = frozenset({"*"})
+            secrets = frozenset({ALL_PARAMETERS})
         return StackLoader(self._catalog, child, secrets, self._producers)
 
     def with_properties(self, properties: Mapping[str, Item]) -> StackLoader:
@@ -88,12 +93,14 @@ class StackLoader(Lookups):
 
     def load_records(self, logical_ids: Collection[str] | None = None) -> dict[str, ResourceState]:
         """Return all or the given resources. The resource list, not the template, says what exists."""
-        return {
-            name: self._load_record(name, row)
-            for name, row in self._rows.items()
-            if logical_ids is None or name in logical_ids
-            if name in self._template.resources or not row["ResourceStatus"].startswith("DELETE_")
-        }
+        records = {}
+        for name, row in self._rows.items():
+            if logical_ids is not None and name not in logical_ids:
+                continue
+            is_removed = name not in self._template.resources and row["ResourceStatus"].startswith("DELETE_")
+            if not is_removed:
+                records[name] = self._load_record(name, row)
+        return records
 
     def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
         """Return those of the given resources that a running or failed deployment has not settled.
@@ -101,48 +108,65 @@ class StackLoader(Lookups):
         A resource has finished once everything that it refers to has. The others' status does not show
         whether the template has changed them.
         """
-        resources, rows = self._template.resources, self._rows
+        resources = self._template.resources
+        rows = self._rows
         changing = {name for name, row in rows.items() if not is_stable_status(row["ResourceStatus"])}
         changing.update(self._list_unlisted())
-        mentions = {name: set(_WORD.findall(str(item))) for name, item in resources.items()}
-        waiting = changing
-        while waiting := {n for n, words in mentions.items() if n not in changing and words & waiting}:
-            changing = changing | waiting
+        changing = self._include_dependents(changing)
         if self._stack.is_deploying:
             # It can still roll back what it has changed, and delete what its template lacks.
             started = self._stack.updated_at
-            changing.update(
-                n for n, row in rows.items() if row.get("LastUpdatedTimestamp", started) > started
-            )
+            for name, row in rows.items():
+                if row.get("LastUpdatedTimestamp", started) > started:
+                    changing.add(name)
             changing.update(rows.keys() - resources.keys())
-        return {
-            name: self.resolver.resolve_resource(name)
-            if name in resources
-            else self._load_record(name, rows[name])
-            for name in logical_ids
-            if name in changing
-        }
+
+        records = {}
+        for name in logical_ids:
+            if name not in changing:
+                continue
+            if name in resources:
+                records[name] = self.resolver.resolve_resource(name)
+            else:
+                records[name] = self._load_record(name, rows[name])
+        return records
 
     def _list_unlisted(self) -> list[str]:
         """Return the resources that the template creates, but the resource list lacks."""
         evaluate = self.resolver.evaluator.evaluate_condition
-        return [
-            name
-            for name, item in self._template.resources.items()
-            if name not in self._rows
-            if "Condition" not in item or evaluate(str(item["Condition"])) is not False
-        ]
+        unlisted = []
+        for name, declaration in self._template.resources.items():
+            if name in self._rows:
+                continue
+            is_disabled = "Condition" in declaration and evaluate(str(declaration["Condition"])) is False
+            if not is_disabled:
+                unlisted.append(name)
+        return unlisted
+
+    def _include_dependents(self, logical_ids: set[str]) -> set[str]:
+        """Return the given resources, and those that mention one of them directly or through others."""
+        mentions = {name: set(_WORD.findall(str(item))) for name, item in self._template.resources.items()}
+        found = set(logical_ids)
+        added = logical_ids
+        while added:
+            added = {name for name, words in mentions.items() if name not in found and words & added}
+            found |= added
+        return found
 
     def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
         """Set `without_lookups` on the results of `load_records` that depend on a lookup."""
-        resolver, added = TemplateResolver(self._template, self.inputs), {}
-        for name, record in records.items() if self._has_lookups else ():
-            if (
-                not record.id_error
-                and (state := resolver.resolve_resource(name)).properties != record.properties
-            ):
-                added[name] = replace(record, without_lookups=state)
-        return records | added
+        result = dict(records)
+        if not self._has_lookups:
+            return result
+
+        offline_resolver = TemplateResolver(self._template, self.inputs)
+        for name, record in records.items():
+            if record.id_error:
+                continue
+            offline = offline_resolver.resolve_resource(name)
+            if offline.properties != record.properties:
+                result[name] = replace(record, without_lookups=offline)
+        return result
 
     def _load_record(self, logical_id: str, row: Item) -> ResourceState:
         record = self.resolve_record(logical_id)
@@ -151,7 +175,9 @@ class StackLoader(Lookups):
         status = row["ResourceStatus"]
         # A nested stack has its own report, which explains its status.
         if not is_stable_status(status) and record.resource_type != NESTED_STACK_TYPE:
-            advice = "scan again after the deploy" if self._stack.is_deploying else "repair the stack"
+            advice = "repair the stack"
+            if self._stack.is_deploying:
+                advice = "scan again after the deploy"
             reason = f"its status in CloudFormation is {status}; {advice}"
             record = replace(record, id_error=UnknownValue(path=(), reason=reason, fixable=True))
             if not status.endswith("_IN_PROGRESS"):
@@ -193,7 +219,8 @@ class StackLoader(Lookups):
             return self._catalog.list_exports(self._stack)
 
     def get_export(self, name: str) -> str:
-        if name not in (exports := self.list_exports()):
+        exports = self.list_exports()
+        if name not in exports:
             raise ValueUnavailable("CloudFormation does not list the export")
         return exports[name]
 
@@ -302,7 +329,9 @@ class ProducerCache:
 def get_construct_path(declaration: Mapping[str, Any]) -> str:
     """Return the `aws:cdk:path` of a resource in a template, or ""."""
     path = get_value(declaration, ("Metadata", "aws:cdk:path"))
-    return path if isinstance(path, str) else ""
+    if isinstance(path, str):
+        return path
+    return ""
 
 
 def create_loader(

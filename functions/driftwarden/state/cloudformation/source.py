@@ -80,10 +80,16 @@ class CloudFormationSource(StackSource):
         return tuple(replace(ref, name=name) for name in names)
 
     def select(self, name: str, region: str | None = None, *, nested: bool = False) -> tuple[StackRef, ...]:
-        regions = (region,) if region else self._regions
+        regions = self._regions
+        if region:
+            regions = (region,)
         if is_pattern(name):
             return select_stacks(tuple(self._list(regions)), name, None, nested=nested)
-        return tuple(ref for place in regions for ref in self._select_by_name(name, place, nested=nested))
+
+        selected = []
+        for region_name in regions:
+            selected += self._select_by_name(name, region_name, nested=nested)
+        return tuple(selected)
 
     def get_construct_paths(self, ref: StackRef) -> Mapping[str, str]:
         catalog = self.get_catalog(ref.region)
@@ -118,11 +124,12 @@ class CloudFormationSource(StackSource):
         subject = f"Stack {format_stack_name(ref)}"
         if activity := _describe_activity(lineage):
             raise LockHeld(f"{subject} is being deployed: {activity}. Try again when that has finished.")
-        if failed := next((stack for stack in lineage if not stack.is_stable), None):
-            raise StateConflict(
-                f"{subject} allows no accept or revert while {failed.name} is {failed.status}. "
-                "Repair the stack in CloudFormation first."
-            )
+        for stack in lineage:
+            if not stack.is_stable:
+                raise StateConflict(
+                    f"{subject} allows no accept or revert while {stack.name} is {stack.status}. "
+                    "Repair the stack in CloudFormation first."
+                )
         if revision and lineage[-1].revision != revision:
             raise StateConflict(f"{subject} was deployed since it was scanned. Scan it again.")
 
@@ -139,12 +146,11 @@ class CloudFormationSource(StackSource):
         return self.get_catalog(ref.region).describe_lineage(ref.name)
 
     def _list(self, regions: Iterable[str]) -> dict[StackRef, str]:
-        stacks = (
-            (StackRef(name, region, self.kind), stack.revision)
-            for region in regions
-            for name, stack in self.get_catalog(region).list_stacks().items()
-        )
-        return dict(sorted(stacks))
+        revisions = {}
+        for region in regions:
+            for name, stack in self.get_catalog(region).list_stacks().items():
+                revisions[StackRef(name, region, self.kind)] = stack.revision
+        return dict(sorted(revisions.items()))
 
     def _select_by_name(self, name: str, region: str, *, nested: bool) -> list[StackRef]:
         catalog = self.get_catalog(region)
@@ -153,9 +159,13 @@ class CloudFormationSource(StackSource):
         except StateNotFound:
             return []
         # The user may give an ARN, or the name that CloudFormation generated for a nested stack.
-        name = "~".join([catalog.find_name(lineage[0]), *name.split("~")[1:]])
-        descendants = catalog.list_descendants(name, lineage[-1]) if nested else ()
-        return [StackRef(found, region, self.kind) for found in (name, *descendants)]
+        _, *logical_ids = name.split("~")
+        full_name = "~".join([catalog.find_name(lineage[0]), *logical_ids])
+
+        names = [full_name]
+        if nested:
+            names += catalog.list_descendants(full_name, lineage[-1])
+        return [StackRef(found, region, self.kind) for found in names]
 
     def _load_declared(self, ref: StackRef) -> StackState:
         """Load again if a deployment started or ended between the requests, which are not atomic."""
@@ -167,12 +177,16 @@ class CloudFormationSource(StackSource):
 
     def _build_state(self, ref: StackRef) -> StackState:
         lineage = self._describe_lineage(ref)
-        root, stack = lineage[0], lineage[-1]
-        if (name := self.get_catalog(ref.region).find_name(root)) != root.name:
+        root = lineage[0]
+        stack = lineage[-1]
+        name = self.get_catalog(ref.region).find_name(root)
+        if name != root.name:
             raise StateUnreadable(f"{root.name} is a nested stack. Name it {name}, or watch its root stack.")
+
         records, failed_operation = self._load_records(ref, lineage)
         # The stack's own time is the start of the deployment.
-        finished = max([stack.updated_at, *filter(None, (record.deployed_at for record in records.values()))])
+        deploy_times = [record.deployed_at for record in records.values() if record.deployed_at]
+        finished = max([stack.updated_at, *deploy_times])
         origin = StateOrigin(
             stack_arn=stack.arn,
             etag=stack.revision,
@@ -183,12 +197,16 @@ class CloudFormationSource(StackSource):
         if failed := find_failed(lineage):
             names = ref.lineage[::-1]
             origin = replace(origin, failed_stack=names[lineage.index(failed)], failed_status=failed.status)
+
+        parent = None
+        if stack is not root:
+            parent = replace(ref, name=ref.lineage[1])
         return StackState(
             ref=ref,
             version=0,
             records=records,
             origin=origin,
-            parent=None if stack is root else replace(ref, name=ref.lineage[1]),
+            parent=parent,
             warnings=(*stack.warnings, *_warn_of_unrecorded(failed_operation)),
             iter_versions=lambda name: self.get_catalog(ref.region).get_contents(stack).iter_versions(name),
             tags=stack.tags,

@@ -30,35 +30,42 @@ class CdkdDeclarations:
         self._is_deployment_lock = cache(self._check_lock)
 
     def list_stacks(self) -> dict[str, StackDeclarations]:
-        return {
-            self._uri + key: StackDeclarations(ref=ref, revision=etag)
-            for key, etag in self._list_etags().items()
-            if (ref := self._keys.parse(key))
-        }
+        stacks = {}
+        for key, etag in self._list_etags().items():
+            if ref := self._keys.parse(key):
+                stacks[self._uri + key] = StackDeclarations(ref=ref, revision=etag)
+        return stacks
 
     def list_deploying(self) -> list[StackRef]:
         """Return the stacks that cdkd has locked. A first deployment has a lock, but no state yet."""
-        return [
-            ref
-            for key in self._list_etags()
-            if key.endswith("/lock.json")
-            and (ref := self._keys.parse(key.removesuffix("lock.json") + "state.json"))
-            and self._is_deployment_lock(key)
-        ]
+        deploying = []
+        for key in self._list_etags():
+            if not key.endswith("/lock.json"):
+                continue
+            ref = self._keys.parse(key.removesuffix("lock.json") + "state.json")
+            if ref and self._is_deployment_lock(key):
+                deploying.append(ref)
+        return deploying
 
     def _check_lock(self, key: str) -> bool:
         try:
             lock = read_lock(self._bucket, key)
         except StateError:
             return True
-        if lock is None or lock.body is None:
-            return lock is None  # A deployment that ended after the listing wrote a state that it lacks.
-        return lock.body.expires_at > time.time() * 1000 and lock.body.operation not in list(LockOperation)
+        if lock is None:
+            return True  # A deployment ended after the listing, which therefore lacks its state.
+        if lock.body is None:
+            return False
+
+        is_held = lock.body.expires_at > time.time() * 1000
+        is_accept_or_revert = lock.body.operation in list(LockOperation)
+        return is_held and not is_accept_or_revert
 
     def load(self, key: str, type_names: Collection[str]) -> StackDeclarations:
         """Summarize all types, because they arrive in one file."""
         key = key.removeprefix(self._uri)
-        ref, stored = self._keys.parse(key) or StackRef(key, ""), self._bucket.get(key)
+        ref = self._keys.parse(key) or StackRef(key, "")
+        stored = self._bucket.get(key)
         if stored is None:
             return StackDeclarations(ref=ref)
         try:
@@ -67,5 +74,7 @@ class CdkdDeclarations:
             return StackDeclarations(ref=ref, revision=stored.etag, failure=str(error))
         ref = StackRef(ref.name, ref.region or get_legacy_region(document))
         state = read_document(document, ref, stored.origin)
-        failure = PARTLY_UNREADABLE if state.unreadable else ""
+        failure = ""
+        if state.unreadable:
+            failure = PARTLY_UNREADABLE
         return StackDeclarations(ref=ref, revision=stored.etag, failure=failure).add_records(state.records)

@@ -20,6 +20,7 @@ from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.failures import FailedStackLoader
 from driftwarden.state.cloudformation.loader import StackLoader, create_loader
 from driftwarden.state.ownership.declarations import (
+    NOT_LOADED,
     StackDeclarations,
     build_deploying_answer,
     is_commonly_attached,
@@ -48,7 +49,9 @@ class CloudFormationDeclarations:
 
     def _build_entry(self, stack: StackDescription) -> StackDeclarations:
         ref = StackRef(stack.name, self._catalog.api.region, SourceKind.CLOUDFORMATION)
-        return StackDeclarations(ref=ref, revision="" if stack.is_deploying else stack.revision)
+        if stack.is_deploying:
+            return StackDeclarations(ref=ref)  # Without a revision, it is never reused.
+        return StackDeclarations(ref=ref, revision=stack.revision)
 
     def load(self, key: str, type_names: Collection[str]) -> StackDeclarations:
         """Fetch the template only if the resource list has one of the types."""
@@ -58,37 +61,57 @@ class CloudFormationDeclarations:
             return StackDeclarations(ref=self._build_entry(self._list_by_arn()[key]).ref)
 
     def _load(self, stack: StackDescription, type_names: Collection[str]) -> StackDeclarations:
-        entry, contents = self._build_entry(stack), self._catalog.get_contents(stack)
-        rows = contents.list_resources()
-        # The list lacks what a deployment has not started yet. An empty one is checked by the loader.
-        declared = contents.get_template().resources if stack.is_deploying or not rows else {}
-        types = {name: _list_lookup_types(item["Type"]) for name, item in declared.items()} | {
-            name: _list_lookup_types(row["ResourceType"])
-            for name, row in rows.items()
-            if row["ResourceStatus"] != "DELETE_COMPLETE"
-        }
-        present = {kind for kinds in types.values() for kind in kinds}
+        entry = self._build_entry(stack)
+        types_by_resource = self._list_types(stack)
+        present = {kind for kinds in types_by_resource.values() for kind in kinds}
         if present.isdisjoint(type_names):
-            return replace(entry, by_type=dict.fromkeys(present))
+            return replace(entry, by_type=dict.fromkeys(present, NOT_LOADED))
+
         wanted = {kind for kind in present if kind in type_names or is_commonly_attached(kind)}
+        names = [name for name, kinds in types_by_resource.items() if kinds & wanted]
         ref = replace(entry.ref, name=self._catalog.find_name(stack))
-        loader = create_loader(self._catalog, ref.name, self._catalog.describe_lineage(ref.name))
-        names = [name for name, kinds in types.items() if kinds & wanted]
-        records = loader.load_records(names)
-        if stack.is_deploying:
-            for name, record in loader.load_changing(names).items():
-                physical_id = record.physical_id if record.source_id else format_unknown(name)
-                records[name] = replace(
-                    record, physical_id=physical_id, is_deployed=build_deploying_answer(ref)
-                )
-        elif not stack.is_stable:
-            records = self._load_failed(loader, stack, names)
-        return StackDeclarations(
+        records = self._load_records(ref, stack, names)
+
+        expires_at = math.inf
+        if any(_has_failed_lookup(record) for record in records.values()):
+            expires_at = time.time() + _RETRY_SECONDS
+        declarations = StackDeclarations(
             ref=ref,
             revision=entry.revision,
-            expires_at=time.time() + _RETRY_SECONDS if any(map(_can_improve, records.values())) else math.inf,
-            by_type=dict.fromkeys(present - wanted),
-        ).add_records(records)
+            expires_at=expires_at,
+            by_type=dict.fromkeys(present - wanted, NOT_LOADED),
+        )
+        return declarations.add_records(records)
+
+    def _list_types(self, stack: StackDescription) -> dict[str, set[str]]:
+        """Return the types under which each resource can be looked up, by logical id."""
+        contents = self._catalog.get_contents(stack)
+        rows = contents.list_resources()
+        types = {}
+        # The list lacks what a deployment has not started yet. An empty one is checked by the loader.
+        if stack.is_deploying or not rows:
+            for name, declaration in contents.get_template().resources.items():
+                types[name] = _list_lookup_types(declaration["Type"])
+        for name, row in rows.items():
+            if row["ResourceStatus"] != "DELETE_COMPLETE":
+                types[name] = _list_lookup_types(row["ResourceType"])
+        return types
+
+    def _load_records(
+        self, ref: StackRef, stack: StackDescription, names: Collection[str]
+    ) -> dict[str, ResourceState]:
+        loader = create_loader(self._catalog, ref.name, self._catalog.describe_lineage(ref.name))
+        records = loader.load_records(names)
+        if stack.is_deploying:
+            deploying = build_deploying_answer(ref)
+            for name, record in loader.load_changing(names).items():
+                physical_id = record.physical_id
+                if not record.source_id:  # The resource is not created yet.
+                    physical_id = format_unknown(name)
+                records[name] = replace(record, physical_id=physical_id, is_deployed=deploying)
+        elif not stack.is_stable:
+            records = self._load_failed(loader, stack, names)
+        return records
 
     def _load_failed(
         self, loader: StackLoader, stack: StackDescription, names: Collection[str]
@@ -103,13 +126,18 @@ class CloudFormationDeclarations:
         for name in loader.load_changing(finished):
             records[name] = replace(records[name], is_deployed=failure)
         # Declarations are stored, and an event can have a secret that the template hides.
-        return records | failed.load_last_deployed([n for n in finished if not records[n].no_echo_leaves])
+        without_secrets = [name for name in finished if not records[name].no_echo_leaves]
+        return records | failed.load_last_deployed(without_secrets)
 
 
 def _list_lookup_types(type_name: str) -> set[str]:
     """Only the template shows whether a custom resource is an `AwsCustomResource`."""
-    return {type_name, SDK_CALL_TYPE} if type_name.startswith("Custom::") else {type_name}
+    if type_name.startswith("Custom::"):
+        return {type_name, SDK_CALL_TYPE}
+    return {type_name}
 
 
-def _can_improve(record: ResourceState) -> bool:
-    return any(value and value.fixable for value in (record.id_error, *record.unknown_values))
+def _has_failed_lookup(record: ResourceState) -> bool:
+    if record.id_error and record.id_error.fixable:
+        return True
+    return any(value.fixable for value in record.unknown_values)

@@ -1,4 +1,8 @@
-"""The redacted summary of a stack that ownership checks cache."""
+"""The redacted summary of a stack that ownership checks cache.
+
+An account can have thousands of stacks, so a summary is small. Each resource is one JSON row of
+`[logical id, physical id, whether that id is known, properties, attributes]`, and the rows are compressed.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,9 @@ from driftwarden.secrets.physical_ids import mask_physical_id
 
 PARTLY_UNREADABLE: Final = "Some of its entries cannot be read."
 
+NOT_LOADED: Final = None
+"""In `by_type`, marks a type that the stack has, but whose resources were not loaded yet."""
+
 _PAYLOAD_FIELDS: Final = frozenset(
     {
         "assumerolepolicydocument", "body", "code", "containerdefinitions", "definition", "definitionstring",
@@ -41,9 +48,9 @@ _UNKNOWN_ID: Final = UnknownValue(path=(), reason="its id is unknown")
 
 def is_commonly_attached(type_name: str) -> bool:
     """Return whether a type is indexed before a scan asks for it, which saves loading the stack again."""
-    return type_name == SDK_CALL_TYPE or (
-        type_name.startswith("AWS::") and type_name.endswith(_COMMON_SUFFIXES)
-    )
+    if type_name == SDK_CALL_TYPE:
+        return True
+    return type_name.startswith("AWS::") and type_name.endswith(_COMMON_SUFFIXES)
 
 
 def build_deploying_answer(ref: StackRef) -> Answer:
@@ -59,7 +66,7 @@ class StackDeclarations:
         revision: Empty if the summary must not be reused by a later check.
         expires_at: Unix time after which values that could not be read are tried again.
         failure: Why the stack, or a part of it, is unreadable.
-        by_type: Compressed JSON rows by resource type, or None for a type that was not loaded yet.
+        by_type: Compressed JSON rows by resource type, or `NOT_LOADED`.
         undeployed: `ResourceState.is_deployed` by logical id, where it is unknown.
     """
 
@@ -72,31 +79,35 @@ class StackDeclarations:
 
     def covers(self, type_names: Collection[str]) -> bool:
         """Return whether all resources of these types are loaded."""
-        return all(self.by_type.get(name, b"") is not None for name in type_names)
+        return all(self.by_type.get(name, b"") is not NOT_LOADED for name in type_names)
 
     def list_resources(self, type_name: str) -> list[ForeignResource]:
         """Decode the resources of one type."""
         rows = self.by_type.get(type_name)
-        return [
-            ForeignResource(
+        if not rows:
+            return []
+
+        resources = []
+        for logical_id, physical_id, has_id, properties, attributes in orjson.loads(zlib.decompress(rows)):
+            resource = ForeignResource(
                 stack=self.ref,
                 stack_revision=self.revision,
                 resource_type=type_name,
                 logical_id=logical_id,
                 physical_id=physical_id,
-                id_error=None if has_id else _UNKNOWN_ID,
                 properties=properties,
                 attributes=attributes,
                 is_deployed=self.undeployed.get(logical_id, YES),
             )
-            for logical_id, physical_id, has_id, properties, attributes in (
-                orjson.loads(zlib.decompress(rows)) if rows else ()
-            )
-        ]
+            if not has_id:
+                resource = replace(resource, id_error=_UNKNOWN_ID)
+            resources.append(resource)
+        return resources
 
     def add_records(self, records: Mapping[str, ResourceState]) -> StackDeclarations:
         """Return a copy with these resources. Captured values are dropped and references stay unresolved."""
-        rows, redactor = defaultdict(list), Redactor()
+        rows = defaultdict(list)
+        redactor = Redactor()
         try:
             register_recorded_secrets(records.values(), redactor)
             for record in records.values():
@@ -125,20 +136,24 @@ def _list_variants(record: ResourceState) -> list[ResourceState]:
 
 
 def _summarize(record: ResourceState, records: Mapping[str, ResourceState], redactor: Redactor) -> list[Any]:
-    is_sdk_call = get_lookup_type(record) == SDK_CALL_TYPE
-    properties = _summarize_calls(record.properties) if is_sdk_call else _drop_payloads(record.properties)
+    """Return the row of a resource."""
+    if get_lookup_type(record) == SDK_CALL_TYPE:
+        properties = _summarize_calls(record.properties)
+    else:
+        properties = _drop_payloads(record.properties)
     masked = mask_credentials(properties, (), record.resource_type, lambda _: MASK)
-    attributes = {
-        key: value
-        for key, value in record.attributes.items()
-        if key.endswith(_IDENTIFIER_SUFFIXES) and record.resource_type not in CREDENTIAL_ID_TYPES
-    }
-    physical_id = (
-        hash_credential_id(record.physical_id)
-        if record.resource_type in CREDENTIAL_ID_TYPES
-        else redactor.redact_text(mask_physical_id(record, records))
-    )
-    return [record.logical_id, physical_id, not record.id_error, *map(redactor.redact, (masked, attributes))]
+
+    if record.resource_type in CREDENTIAL_ID_TYPES:
+        physical_id = hash_credential_id(record.physical_id)
+        attributes = {}
+    else:
+        physical_id = redactor.redact_text(mask_physical_id(record, records))
+        attributes = {
+            key: value for key, value in record.attributes.items() if key.endswith(_IDENTIFIER_SUFFIXES)
+        }
+
+    has_id = not record.id_error
+    return [record.logical_id, physical_id, has_id, redactor.redact(masked), redactor.redact(attributes)]
 
 
 def _summarize_calls(properties: Properties) -> dict[str, Any]:
@@ -150,9 +165,11 @@ def _summarize_calls(properties: Properties) -> dict[str, Any]:
     return summary
 
 
-def _drop_payloads(fields: Properties) -> dict[str, Any]:
+def _drop_payloads(fields: Any) -> Any:
+    if not isinstance(fields, Mapping):
+        return fields
     kept = {name: value for name, value in fields.items() if name.lower() not in _PAYLOAD_FIELDS}
-    if isinstance(targets := kept.get("Targets"), list):
+    if isinstance(kept.get("Targets"), list):
         # An EventBridge target carries its own input.
-        kept["Targets"] = [_drop_payloads(item) if isinstance(item, Mapping) else item for item in targets]
+        kept["Targets"] = [_drop_payloads(target) for target in kept["Targets"]]
     return kept

@@ -1,4 +1,8 @@
-"""The declarations of all stacks in one state bucket or one CloudFormation region, cached by revision."""
+"""The declarations of all stacks in one state bucket or one CloudFormation region, cached by revision.
+
+A query lists the stacks to learn their current revisions. It takes each stack's summary from this process's
+cache, or else from the stored index (`storage.py`). Only the remaining stacks are loaded from AWS.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,9 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
 from driftwarden.state.ownership.declarations import StackDeclarations
 from driftwarden.state.ownership.storage import IndexContent, IndexStorage
+
+LISTING_KEY: Final = ""
+"""The key under which `list_failures` reports that the stacks could not be listed."""
 
 _TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
 
@@ -79,24 +86,30 @@ class StackIndex:
             if not self.has_loaded(type_names, excluded):
                 self._update(type_names, excluded)
                 self._checked |= {(name, excluded) for name in type_names}
-            for name in set(type_names) - self._by_type.keys():
-                self._by_type[name] = [
-                    resource
-                    for stack in self._get_stacks().values()
-                    for resource in stack.list_resources(name)
-                ]
-            return [item for name in type_names for item in self._by_type[name] if item.stack != excluded]
+
+            resources = []
+            for name in type_names:
+                resources += self._decode_resources(name)
+            return [resource for resource in resources if resource.stack != excluded]
+
+    def _decode_resources(self, type_name: str) -> list[ForeignResource]:
+        if type_name not in self._by_type:
+            resources = []
+            for stack in self._get_stacks().values():
+                resources += stack.list_resources(type_name)
+            self._by_type[type_name] = resources
+        return self._by_type[type_name]
 
     def has_loaded(self, type_names: Collection[str], excluded: StackRef) -> bool:
         """Return whether `list_resources` needs no request for these arguments."""
         return all((name, excluded) in self._checked for name in type_names)
 
     def list_failures(self, excluded: StackRef) -> dict[str, str]:
-        """Return why stacks could not be checked so far, by key. A failed listing has an empty key."""
+        """Return why stacks could not be checked so far, by key. See also `LISTING_KEY`."""
         with self._lock:
             self._update((), excluded)
             if self._listing_failure:
-                return {"": self._listing_failure}
+                return {LISTING_KEY: self._listing_failure}
             stacks = self._get_stacks()
             failures = {key: stack.failure for key, stack in stacks.items()} | self._failures
             return {
@@ -109,7 +122,9 @@ class StackIndex:
         """Return the stacks that are being deployed. A failed listing is reported by `list_failures`."""
         with self._lock:
             self._list()
-            return [] if self._listing_failure else self.source.list_deploying()
+            if self._listing_failure:
+                return []
+            return self.source.list_deploying()
 
     def is_empty(self) -> bool:
         """Return whether the listing has no stack, or failed."""
@@ -121,7 +136,8 @@ class StackIndex:
             try:
                 self._listed = self.source.list_stacks()
             except StateError as error:
-                self._listed, self._listing_failure = {}, str(error)
+                self._listed = {}
+                self._listing_failure = str(error)
                 self.is_denied = get_error_code(error.__cause__) in NO_REGION_ACCESS_CODES
             if self._listed:
                 self._merge(_cache.get(self._cache_key, IndexContent()))
@@ -129,57 +145,72 @@ class StackIndex:
 
     @property
     def _cache_key(self) -> tuple[str, str]:
-        return self.source.location, self._storage.bucket_name if self._storage else ""
+        if self._storage is None:
+            return self.source.location, ""
+        return self.source.location, self._storage.bucket_name
 
     def _get_stacks(self) -> dict[str, StackDeclarations]:
-        listed, stacks = self._list(), self._content.stacks
+        listed = self._list()
+        stacks = self._content.stacks
         # In cdkd's bucket, a regional key takes precedence over a leftover legacy key.
         regional = [item.ref for item in listed.values() if item.ref.region]
         superseded = {*regional, *(StackRef(ref.name, "") for ref in regional)}
-        return {
-            key: stacks[key]
-            for key, item in listed.items()
-            if key in stacks and (item.ref.region or stacks[key].ref not in superseded)
-        }
+
+        current = {}
+        for key, entry in listed.items():
+            if key not in stacks:
+                continue
+            is_leftover = not entry.ref.region and stacks[key].ref in superseded
+            if not is_leftover:
+                current[key] = stacks[key]
+        return current
 
     def _merge(self, cached: IndexContent) -> None:
         """Take the cached summaries that are current and have more types loaded than ours."""
-        stacks, now = self._content.stacks, time.time()
+        stacks = self._content.stacks
+        now = time.time()
         self._by_type.clear()
         self._content.requested_types |= cached.requested_types
         for key, listed in self._list().items():
             stack = cached.stacks.get(key)
-            if not (
-                stack and stack.revision and stack.revision == listed.revision and stack.expires_at > now
-            ):
+            if stack is None or not stack.revision:
                 continue
-            if key not in stacks or stack.covers(
-                [name for name, rows in stacks[key].by_type.items() if rows]
-            ):
+            if stack.revision != listed.revision or stack.expires_at <= now:
+                continue
+
+            loaded_types = []
+            if key in stacks:
+                loaded_types = [name for name, rows in stacks[key].by_type.items() if rows]
+            if stack.covers(loaded_types):
                 stacks[key] = stack
 
     def _find_outdated(self, type_names: Collection[str], excluded: StackRef) -> list[str]:
         stacks = self._content.stacks
-        return [
-            key
-            for key, listed in self._list().items()
-            if key not in self._failures
-            and stacks.get(key, listed).ref != excluded
-            and not (key in stacks and stacks[key].covers(type_names))
-        ]
+        outdated = []
+        for key, listed in self._list().items():
+            if key in self._failures or stacks.get(key, listed).ref == excluded:
+                continue
+            if key not in stacks or not stacks[key].covers(type_names):
+                outdated.append(key)
+        return outdated
 
     def _update(self, type_names: Collection[str], excluded: StackRef) -> None:
-        content, outdated = self._content, self._find_outdated(type_names, excluded)
+        content = self._content
+        outdated = self._find_outdated(type_names, excluded)
         if outdated and self._storage:
             self._merge(self._storage.load(self.source.location))
             outdated = self._find_outdated(type_names, excluded)
+
         new_types = set(type_names) - content.requested_types
         content.requested_types |= new_types
-        is_changed = bool(outdated) and self._load_stacks(outdated)
-        is_changed |= any(not new_types.isdisjoint(stack.by_type) for stack in content.stacks.values())
+        has_new_stacks = False
+        if outdated:
+            has_new_stacks = self._load_stacks(outdated)
+        has_new_types = any(new_types.intersection(stack.by_type) for stack in content.stacks.values())
+
         if content.stacks:
             _cache[self._cache_key] = content
-        if is_changed and self._storage:
+        if self._storage and (has_new_stacks or has_new_types):
             self._storage.save(self.source.location, content, self._merge)
 
     def _load_stacks(self, keys: list[str]) -> bool:
@@ -188,18 +219,20 @@ class StackIndex:
         random.shuffle(keys)
         deadline = time.monotonic() + self._remaining_seconds
         load = partial(self._load_stack, frozenset(self._content.requested_types), deadline)
-        revisions = map_concurrently(load, keys, self.source.max_concurrency)
+        reusable = map_concurrently(load, keys, self.source.max_concurrency)
         self._remaining_seconds = deadline - time.monotonic()
         self._by_type.clear()
-        return any(revisions)
+        return any(reusable)
 
-    def _load_stack(self, type_names: Collection[str], deadline: float, key: str) -> str:
+    def _load_stack(self, type_names: Collection[str], deadline: float, key: str) -> bool:
+        """Load a stack or record its failure. Return whether a later check can reuse the result."""
         if time.monotonic() >= deadline:
             self._failures[key] = _TIMED_OUT
-            return ""
+            return False
         try:
-            stack = self._content.stacks[key] = self.source.load(key, type_names)
+            stack = self.source.load(key, type_names)
         except StateError as error:
             self._failures[key] = str(error)
-            return ""
-        return stack.revision
+            return False
+        self._content.stacks[key] = stack
+        return bool(stack.revision)

@@ -1,4 +1,8 @@
-"""Look up what other stacks declare, in both sources, whichever of them is watched."""
+"""Look up what other stacks declare, in both cdkd and CloudFormation, whichever of them is watched.
+
+cdkd's state bucket has one `StackIndex`, and CloudFormation has one for each region. Other regions are read
+only for the types that can reach across regions, such as an IAM policy.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ import threading
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from functools import cache, partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.regions import list_enabled_regions
@@ -21,7 +25,7 @@ from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.cdkd import CdkdDeclarations
 from driftwarden.state.ownership.declarations import build_deploying_answer
-from driftwarden.state.ownership.index import DeclarationSource, StackIndex
+from driftwarden.state.ownership.index import LISTING_KEY, DeclarationSource, StackIndex
 from driftwarden.state.ownership.storage import IndexStorage
 
 FUNCTION_TIMEOUT: Final = 240.0
@@ -64,6 +68,23 @@ class OwnershipOptions:
     timeout: float = math.inf
 
 
+class RegionIndexes(NamedTuple):
+    """The indexes with the stacks of a region. `cdkd` is empty if the account has no state bucket."""
+
+    cdkd: list[StackIndex]
+    cloudformation: StackIndex
+
+    def list_all(self) -> list[StackIndex]:
+        """Return the indexes of both sources."""
+        return [*self.cdkd, self.cloudformation]
+
+    def select(self, source: SourceKind) -> list[StackIndex]:
+        """Return the indexes of one source."""
+        if source is SourceKind.CDKD:
+            return self.cdkd
+        return [self.cloudformation]
+
+
 class OwnershipLookup:
     """The stacks of one account as of the first query. Thread-safe. Create a new one to check again.
 
@@ -101,7 +122,7 @@ class OwnershipLookup:
         """Return a view of all stacks except `ref`. Makes no request."""
         return _IndexedStacks(self, ref)
 
-    def get_indexes(self, region: str) -> list[StackIndex]:
+    def get_indexes(self, region: str) -> RegionIndexes:
         """Return the indexes of the state bucket, if there is one, and of CloudFormation in a region."""
         with self._lock:
             if not self._regions:
@@ -114,13 +135,13 @@ class OwnershipLookup:
                 api = StackApi(self._clients, region, self._options.wait_for_quota)
                 source = CloudFormationDeclarations(api, self._options.read_attribute)
                 self._regions[region] = self._create_index(source)
-            return [*self._cdkd, self._regions[region]]
+            return RegionIndexes(self._cdkd, self._regions[region])
 
     def load_remote_indexes(self, ref: StackRef, type_names: Collection[str]) -> list[StackIndex]:
         """Return the indexes of CloudFormation in the other readable regions, with these types loaded."""
         with self._lock:
             regions = [region for region in self._list_regions() if region != ref.region]
-        indexes = [self.get_indexes(region)[-1] for region in regions]
+        indexes = [self.get_indexes(region).cloudformation for region in regions]
         if pending := [index for index in indexes if not index.has_loaded(type_names, ref)]:
             map_concurrently(lambda index: index.list_resources(type_names, ref), pending, len(pending))
         return [index for index in indexes if not index.is_denied]
@@ -142,37 +163,53 @@ class _IndexedStacks(OtherStacks):
     ref: StackRef
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
-        for index in self.lookup.get_indexes(self.ref.region) if type_names else ():
+        if not type_names:
+            return
+        for index in self.lookup.get_indexes(self.ref.region).list_all():
             for resource in index.list_resources(type_names, self.ref):
                 any_region = resource.resource_type.startswith((*_CROSS_REGION_TYPES, SDK_CALL_TYPE))
-                if any_region or resource.stack.region in (self.ref.region, ""):
+                if any_region or self._may_share_region(resource.stack):
                     yield resource
+
         global_types = _select_global(type_names)
         for index in self._load_remote(global_types):
             yield from index.list_resources(global_types, self.ref)
 
     def check_unread(self, *type_names: str) -> Answer:
-        *cdkd, regional = self.lookup.get_indexes(self.ref.region)
+        indexes = self.lookup.get_indexes(self.ref.region)
         global_types = _select_global(type_names)
-        for ref in (ref for index in cdkd for ref in index.list_deploying()):
-            if ref != self.ref and (global_types or ref.region in (self.ref.region, "")):
-                return build_deploying_answer(ref)
-        indexes = [*cdkd, regional, *self._load_remote(global_types)]
-        texts = [self.lookup.bucket_failure, *(_format_failures(i.list_failures(self.ref)) for i in indexes)]
-        if any(texts):
-            return Answer.unknown(" ".join(filter(None, texts)))
-        own = cdkd if self.ref.source is SourceKind.CDKD else [regional]
-        return Answer.unknown(_EMPTY_LISTING) if any(index.is_empty() for index in own) else NO
+        for index in indexes.cdkd:
+            for ref in index.list_deploying():
+                if ref != self.ref and (global_types or self._may_share_region(ref)):
+                    return build_deploying_answer(ref)
+
+        problems = []
+        if self.lookup.bucket_failure:
+            problems.append(self.lookup.bucket_failure)
+        for index in indexes.list_all() + self._load_remote(global_types):
+            if failures := index.list_failures(self.ref):
+                problems.append(_format_failures(failures))
+        if problems:
+            return Answer.unknown(" ".join(problems))
+
+        if any(index.is_empty() for index in indexes.select(self.ref.source)):
+            return Answer.unknown(_EMPTY_LISTING)
+        return NO
 
     def check_changing(self, stack: StackRef) -> Answer:
-        *cdkd, regional = self.lookup.get_indexes(stack.region or self.ref.region)
-        indexes = cdkd if stack.source is SourceKind.CDKD else [regional]
-        deploying = (ref for index in indexes for ref in index.list_deploying())
-        is_deploying = any(stack == ref or stack.is_nested_in(ref) for ref in deploying)
-        return build_deploying_answer(stack) if is_deploying else NO
+        indexes = self.lookup.get_indexes(stack.region or self.ref.region)
+        for index in indexes.select(stack.source):
+            if any(stack == ref or stack.is_nested_in(ref) for ref in index.list_deploying()):
+                return build_deploying_answer(stack)
+        return NO
+
+    def _may_share_region(self, other: StackRef) -> bool:
+        return other.region in (self.ref.region, "")  # Legacy cdkd state can lack a region.
 
     def _load_remote(self, global_types: Collection[str]) -> list[StackIndex]:
-        return self.lookup.load_remote_indexes(self.ref, global_types) if global_types else []
+        if not global_types:
+            return []
+        return self.lookup.load_remote_indexes(self.ref, global_types)
 
 
 def _select_global(type_names: Collection[str]) -> list[str]:
@@ -180,10 +217,14 @@ def _select_global(type_names: Collection[str]) -> list[str]:
 
 
 def _format_failures(failures: dict[str, str]) -> str:
-    if not failures or "" in failures:
-        return failures.get("", "")
-    first, *others = map(format_untrusted, failures)
-    reason = next(iter(failures.values()))
-    text = reason if first in reason else f"{first}: {reason}"
-    others = truncate_list(others, _MAX_NAMED_FAILURES)
-    return f"{text} Also unreadable: {', '.join(others)}." if others else text
+    """Return the reason of the first failure, and the keys of the other stacks."""
+    if LISTING_KEY in failures:
+        return failures[LISTING_KEY]
+
+    first_key, *other_keys = [format_untrusted(key) for key in failures]
+    text = next(iter(failures.values()))
+    if first_key not in text:
+        text = f"{first_key}: {text}"
+    if other_keys:
+        text += f" Also unreadable: {', '.join(truncate_list(other_keys, _MAX_NAMED_FAILURES))}."
+    return text

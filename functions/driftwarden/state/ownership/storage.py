@@ -22,13 +22,14 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.state.bucket import StateBucket
-from driftwarden.state.ownership.declarations import StackDeclarations, is_commonly_attached
+from driftwarden.state.bucket import StateBucket, get_etag
+from driftwarden.state.ownership.declarations import NOT_LOADED, StackDeclarations, is_commonly_attached
 from driftwarden.version import __version__
 
 log = logging.getLogger(__name__)
 
 _MAX_SAVE_ATTEMPTS: Final = 3
+_HEADER_KEY: Final = ""
 
 
 @dataclass(slots=True)
@@ -61,7 +62,7 @@ class _StoredStack(ExtensibleModel):
 
 @dataclass(slots=True)
 class _StoredIndex:
-    """What a rewrite needs from the last read. `unknown_fields` is by stack key, and "" for the header."""
+    """What a rewrite needs from the last read. `unknown_fields` is by stack key or `_HEADER_KEY`."""
 
     etag: str | None = None
     is_newer: bool = False
@@ -91,8 +92,11 @@ class IndexStorage:
         """Return the stored content, which is empty if the object is missing or unusable."""
         try:
             stored = self._bucket.get(self._build_key(location))
-            index = self._stored[location] = _StoredIndex(stored.etag if stored else None)
-            return _parse(stored.body, index.unknown_fields) if stored else IndexContent()
+            index = _StoredIndex(get_etag(stored))
+            self._stored[location] = index
+            if stored:
+                return _parse(stored.body, index.unknown_fields)
+            return IndexContent()
         except InvalidObjectError as error:
             index.is_newer = error.is_newer
             log.warning("The ownership index of %s %s. The stacks are read instead.", location, error)
@@ -127,9 +131,13 @@ def _parse(body: bytes, unknown_fields: dict[str, dict[str, Any]]) -> IndexConte
     """Parse the object, and add the fields of later releases to `unknown_fields`."""
     lines = BytesIO(body)
     header = _Header.parse(lines.readline())
-    unknown_fields[""] = header.model_extra or {}
+    unknown_fields[_HEADER_KEY] = header.model_extra or {}
     content = IndexContent(requested_types=set(header.requested_types))
-    for stack in map(_StoredStack.model_validate_json, lines if header.release == __version__ else ()):
+    if header.release != __version__:
+        return content
+
+    for line in lines:
+        stack = _StoredStack.model_validate_json(line)
         if stack.model_extra:
             unknown_fields[stack.key] = stack.model_extra
         content.stacks[stack.key] = StackDeclarations(
@@ -137,27 +145,31 @@ def _parse(body: bytes, unknown_fields: dict[str, dict[str, Any]]) -> IndexConte
             revision=stack.revision,
             expires_at=stack.expires_at or math.inf,
             failure=stack.failure,
-            by_type={
-                name: None if rows is None else zlib.compress(orjson.dumps(rows), 1)
-                for name, rows in stack.by_type.items()
-            },
+            by_type={name: _compress_rows(rows) for name, rows in stack.by_type.items()},
             undeployed={name: Answer.unknown(reason) for name, reason in stack.undeployed.items()},
         )
     return content
+
+
+def _compress_rows(rows: list[Any] | None) -> bytes | None:
+    if rows is None:
+        return NOT_LOADED
+    return zlib.compress(orjson.dumps(rows), level=1)
 
 
 def _serialize(content: IndexContent, unknown_fields: dict[str, dict[str, Any]]) -> bytes:
     """Write only the resources of the types that ownership checks use."""
     stream = BytesIO()
     header = _Header(release=__version__, requested_types=sorted(content.requested_types))
-    stream.write(orjson.dumps(header.model_dump(by_alias=True) | unknown_fields.get("", {})))
+    stream.write(orjson.dumps(header.model_dump(by_alias=True) | unknown_fields.get(_HEADER_KEY, {})))
     for key, stack in sorted(content.stacks.items()):
-        by_type = {
-            name: orjson.Fragment(zlib.decompress(rows))
-            if rows and (name in content.requested_types or is_commonly_attached(name))
-            else None
-            for name, rows in stack.by_type.items()
-        }
+        by_type: dict[str, orjson.Fragment | None] = {}
+        for name, rows in stack.by_type.items():
+            if rows and (name in content.requested_types or is_commonly_attached(name)):
+                by_type[name] = orjson.Fragment(zlib.decompress(rows))
+            else:
+                by_type[name] = NOT_LOADED
+
         line = {
             "key": key,
             "ref": stack.ref,

@@ -5,11 +5,11 @@ Anyone who can create a stack supplies a template, and nested functions or alias
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from driftwarden.state.template.parser import MAX_DEPTH
+from driftwarden.state.template.parser import MAX_DEPTH, list_child_nodes
 
 _BASE_BYTES: Final = 512_000
 _GROWTH_FACTOR: Final = 16
@@ -27,12 +27,14 @@ class SizeBudget:
 
     def __init__(self, template_size: int) -> None:
         self._remaining = min(_BASE_BYTES + _GROWTH_FACTOR * template_size, _MAX_BYTES)
-        self._value_limit = self._remaining_for_value = self._remaining // 2
+        self._value_limit = self._remaining // 2
+        self._remaining_for_value = self._value_limit
 
     @contextmanager
     def limit_value(self) -> Iterator[None]:
         """Allow the block half of the whole budget, so that one large value does not affect the others."""
-        outer, self._remaining_for_value = self._remaining_for_value, self._value_limit
+        outer = self._remaining_for_value
+        self._remaining_for_value = self._value_limit
         try:
             yield
         finally:
@@ -50,8 +52,11 @@ class SizeBudget:
         """Spend the size of a JSON value, and return the value."""
         if depth > MAX_DEPTH:
             raise BudgetExceededError
-        self.spend(len(value) if isinstance(value, str) else 0)
-        if isinstance(value, Mapping | list):
-            for item in (*value, *value.values()) if isinstance(value, Mapping) else value:
-                self.count(item, depth + 1)
+        if isinstance(value, str):
+            self.spend(len(value))
+            return value
+
+        self.spend()
+        for child in list_child_nodes(value):
+            self.count(child, depth + 1)
         return value

@@ -1,4 +1,9 @@
-"""Evaluate parameters, conditions and intrinsic functions."""
+"""Evaluate parameters, conditions and intrinsic functions.
+
+A part that cannot be evaluated becomes a token (see `unknowns.py`), so that the rest can still be compared.
+For example, `!Sub "${Bucket.Arn}/*"` gives a token followed by `/*` if the ARN is unknown. A condition is
+therefore True, False or a token.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,7 @@ from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown, has_unknown
 from driftwarden.state.template.budget import BudgetExceededError, SizeBudget
 from driftwarden.state.template.functions import PURE_FUNCTIONS, require_list, to_text
-from driftwarden.state.template.inputs import StackInputs
+from driftwarden.state.template.inputs import ALL_PARAMETERS, StackInputs
 from driftwarden.state.template.parser import Template, has_no_echo
 from driftwarden.state.template.unknowns import (
     CLOUDFORMATION_MASK,
@@ -28,15 +33,16 @@ from driftwarden.state.template.unknowns import (
 UNKNOWN_ZONES: Final = format_unknown("GetAZs")
 
 _VARIABLE: Final = re.compile(r"\$\{(!|[^${}]*\})")
+"""Matches `${Name}`, and the `${!` that stands for a literal `${`."""
 
 
 def is_function(value: Any) -> bool:
     """Return whether a template value is a call of an intrinsic function."""
     if not isinstance(value, Mapping):
         return False
-    return "Fn::Transform" in value or (
-        len(value) == 1 and all(name == "Ref" or name.startswith("Fn::") for name in value)
-    )
+    if "Fn::Transform" in value:
+        return True
+    return len(value) == 1 and all(name == "Ref" or name.startswith("Fn::") for name in value)
 
 
 def list_variables(text: str) -> list[str]:
@@ -74,6 +80,8 @@ class Evaluator:
         self._budget = SizeBudget(template.size)
         self.parameters = {name: self._read_parameter(name, inputs) for name in template.parameters}
         self.parameters |= {**inputs.pseudo_parameters, "AWS::NoValue": ABSENT}
+
+        # These evaluate their own arguments, and can have a result although some are unknown.
         self._functions: dict[str, Callable[[Any], Any]] = {
             "Fn::FindInMap": self._find_in_map,
             "Fn::If": self._choose_branch,
@@ -99,8 +107,10 @@ class Evaluator:
             with self._budget.limit_value():
                 return self._evaluate(value)
         except (BudgetExceededError, RecursionError):
-            token = self._mark("the value", "it exceeds the size limit for evaluating this template")
-            return token + (SECRET if self._may_have_secret else "")
+            token = self._mark_unknown("the value", "it exceeds the size limit for evaluating this template")
+            if self._may_have_secret:
+                return token + SECRET
+            return token
 
     @cached_property
     def _may_have_secret(self) -> bool:
@@ -112,9 +122,13 @@ class Evaluator:
         self._budget.spend()
         if isinstance(value, list):
             items = [item for item in map(self._evaluate, value) if item is not ABSENT]
-            return collapse(items) + OPTIONAL if any(map(is_optional, items)) else items
+            if not any(map(is_optional, items)):
+                return items
+            return collapse(items) + OPTIONAL
         if is_function(value):
-            name = "Fn::Transform" if len(value) > 1 else next(iter(value))
+            name = next(iter(value))
+            if len(value) > 1:  # Only this function can have other keys beside it.
+                name = "Fn::Transform"
             return self._budget.count(self._call(name, value[name]))
         fields = {self._budget.count(key): self._evaluate(item) for key, item in value.items()}
         return {key: item for key, item in fields.items() if item is not ABSENT}
@@ -125,42 +139,56 @@ class Evaluator:
             label = f"condition {name}"
             self._conditions[name] = self.reasons.add(label, ValueUnavailable("it refers to itself"))
             try:
-                result = self._test(self.template.conditions.get(name))
+                result = self._evaluate_boolean(self.template.conditions.get(name))
             except RecursionError:
-                result = self._mark(label, "its chain of references is too long")
+                result = self._mark_unknown(label, "its chain of references is too long")
             if isinstance(result, str):
                 result = self.reasons.add(label, self.reasons.explain(result))
             self._conditions[name] = result
         return self._conditions[name]
 
-    def _test(self, expression: Any) -> bool | str:
+    def _evaluate_boolean(self, expression: Any) -> bool | str:
         match expression:
             case {"Condition": str(name)}:
                 return self.evaluate_condition(name)
             case {"Fn::Not": [operand]}:
-                result = self._test(operand)
-                return result if isinstance(result, str) else not result
+                result = self._evaluate_boolean(operand)
+                if isinstance(result, str):
+                    return result
+                return not result
             case {"Fn::And": list(operands)} | {"Fn::Or": list(operands)}:
-                decisive, results = "Fn::Or" in expression, list(map(self._test, operands))
+                # One True decides an `Or`, and one False an `And`, even if other operands are unknown.
+                decisive = "Fn::Or" in expression
+                results = list(map(self._evaluate_boolean, operands))
                 if decisive in results:
                     return decisive
-                return collapse(results) if has_unknown(results) else not decisive
+                if has_unknown(results):
+                    return collapse(results)
+                return not decisive
+
         value = self.evaluate(expression)
         if str(value).lower() in ("true", "false"):
             return str(value).lower() == "true"
-        return collapse(value) if has_unknown(value) else self._mark("a condition", "it is not a boolean")
+        if has_unknown(value):
+            return collapse(value)
+        return self._mark_unknown("a condition", "it is not a boolean")
 
     def _read_parameter(self, name: str, inputs: StackInputs) -> Any:
         declaration = self.template.parameters[name]
         kind = declaration["Type"]
-        values = inputs.resolved_parameters if "SSM::Parameter::Value" in kind else inputs.parameters
-        is_no_echo = has_no_echo(declaration)
-        if is_no_echo or inputs.secret_parameters & {name, "*"} or values.get(name) == CLOUDFORMATION_MASK:
+        values = inputs.parameters
+        if "SSM::Parameter::Value" in kind:
+            values = inputs.resolved_parameters
+
+        is_secret_of_parent = name in inputs.secret_parameters or ALL_PARAMETERS in inputs.secret_parameters
+        if has_no_echo(declaration) or is_secret_of_parent or values.get(name) == CLOUDFORMATION_MASK:
             return SECRET
         if name not in values:
-            return self._mark(f"parameter {name}", "CloudFormation did not return its deployed value")
+            return self._mark_unknown(f"parameter {name}", "CloudFormation did not return its deployed value")
         is_list = "List<" in kind or "CommaDelimitedList" in kind
-        return [item.strip() for item in values[name].split(",")] if is_list else values[name]
+        if is_list:
+            return [item.strip() for item in values[name].split(",")]
+        return values[name]
 
     def _call(self, name: str, arguments: Any) -> Any:
         label = name.removeprefix("Fn::")
@@ -169,26 +197,37 @@ class Evaluator:
                 return self._functions[name](arguments)
             values = self._evaluate(arguments)
             if name not in self._strict_functions:
-                token = self._mark(label, "its deployed result is not available")
-                return token + SECRET if has_secret(values) else token
+                token = self._mark_unknown(label, "its deployed result is not available")
+                if not has_secret(values):
+                    return token
+                return token + SECRET
             # CloudFormation resolves a dynamic reference before it encodes or compares the text.
             if has_unknown(values) or (name in ("Fn::Base64", "Fn::Equals") and has_secret(values)):
                 return collapse(values)
             return self._strict_functions[name](values)
-        except (LookupError, TypeError, ValueError, ValueUnavailable) as error:
-            reason = str(error) if isinstance(error, ValueUnavailable) else "its arguments are not valid"
-            # The arguments were not all evaluated, so the deployed result may contain a secret.
-            may_be_secret = SECRET in self.parameters.values() or has_secret(arguments)
-            return self._mark(label, reason) + (SECRET if may_be_secret else "")
+        except ValueUnavailable as error:
+            token = self._mark_unknown(label, str(error))
+        except (LookupError, TypeError, ValueError):
+            token = self._mark_unknown(label, "its arguments are not valid")
 
-    def _mark(self, expression: str, reason: str) -> str:
+        # The arguments were not all evaluated, so the deployed result may contain a secret.
+        if SECRET in self.parameters.values() or has_secret(arguments):
+            return token + SECRET
+        return token
+
+    def _mark_unknown(self, expression: str, reason: str) -> str:
         return self.reasons.add(expression, ValueUnavailable(reason))
 
     def _resolve_name(self, name: Any) -> Any:
-        return self.parameters[name] if name in self.parameters else self._resolve_attribute(name)
+        if name in self.parameters:
+            return self.parameters[name]
+        return self._resolve_attribute(name)
 
     def _resolve_attribute(self, arguments: Any) -> Any:
-        name = ".".join(arguments) if isinstance(arguments, list) else to_text(arguments)
+        if isinstance(arguments, list):
+            name = ".".join(arguments)
+        else:
+            name = to_text(arguments)
         logical_id, _, attribute = name.partition(".")
         try:
             return self._get_attribute(logical_id, attribute)
@@ -203,26 +242,38 @@ class Evaluator:
 
     def _choose_branch(self, arguments: Any) -> Any:
         name, if_true, if_false = require_list(arguments)
-        condition = self.evaluate_condition(name) if isinstance(name, str) else self._test(name)
-        if isinstance(condition, bool):
-            return self._evaluate(if_true if condition else if_false)
+        if isinstance(name, str):
+            condition = self.evaluate_condition(name)
+        else:
+            condition = self._evaluate_boolean(name)
+        if condition is True:
+            return self._evaluate(if_true)
+        if condition is False:
+            return self._evaluate(if_false)
+
         branches = [self._evaluate(if_true), self._evaluate(if_false)]
         if branches[0] == branches[1]:
             return branches[0]
-        return collapse([condition, branches]) + (OPTIONAL if any(map(is_optional, branches)) else "")
+        token = collapse([condition, branches])
+        if any(is_optional(branch) for branch in branches):
+            return token + OPTIONAL
+        return token
 
     def _find_in_map(self, arguments: Any) -> Any:
         name, first, second, *options = map(self._evaluate, require_list(arguments))
         if has_unknown([name, first, second]):
             return collapse([name, first, second, options])
         value = get_value(self.template.mappings, tuple(map(to_text, (name, first, second))))
-        return dict(options[0]).get("DefaultValue", ABSENT) if value is ABSENT else value
+        if value is not ABSENT:
+            return value
+        return dict(options[0]).get("DefaultValue", ABSENT)
 
     def _select(self, arguments: Any) -> Any:
         index, items = map(self._evaluate, require_list(arguments))
         if has_unknown(index) or (isinstance(items, str) and has_unknown(items)):
             return collapse([index, items])
-        return dict(enumerate(require_list(items)))[int(to_text(index))]
+        by_index = dict(enumerate(require_list(items)))  # Unlike a list, it rejects a negative index.
+        return by_index[int(to_text(index))]
 
     def _join(self, arguments: Any) -> str:
         delimiter, items = map(self._evaluate, require_list(arguments))
@@ -232,14 +283,24 @@ class Evaluator:
         return to_text(delimiter).join(map(to_text, require_list(items)))
 
     def _substitute(self, arguments: Any) -> str:
-        text, declared = arguments if isinstance(arguments, list) else (arguments, {})
+        if isinstance(arguments, list):
+            text, declared = arguments
+        else:
+            text = arguments
+            declared = {}
         variables = {name: self._evaluate(item) for name, item in dict(declared).items()}
 
         def replace(match: re.Match[str]) -> str:
             if match[1] == "!":
                 return "${"
             name = match[1][:-1].strip()
-            value = self._budget.count(variables[name] if name in variables else self._resolve_name(name))
-            return "" if value is ABSENT else to_text(value).replace(OPTIONAL, "")
+            if name in variables:
+                value = variables[name]
+            else:
+                value = self._resolve_name(name)
+            self._budget.count(value)
+            if value is ABSENT:
+                return ""
+            return to_text(value).replace(OPTIONAL, "")
 
         return _VARIABLE.sub(replace, to_text(self._evaluate(text)))

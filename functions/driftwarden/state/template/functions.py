@@ -25,7 +25,9 @@ def to_text(value: Any) -> str:
     """Return a scalar as CloudFormation writes it. Raise TypeError for any other value."""
     if not isinstance(value, str | int | float):
         raise TypeError("not a scalar")
-    return str(value).lower() if isinstance(value, bool) else str(value)
+    if isinstance(value, bool):
+        return str(value).lower()
+    return str(value)
 
 
 def require_list(value: Any) -> list[Any]:
@@ -52,14 +54,18 @@ def _list_subnets(arguments: Any) -> list[str]:
 
 
 def _are_equal(arguments: Any) -> bool:
-    first, second = (
-        list(map(to_text, item)) if isinstance(item, list) else to_text(item)
-        for item in require_list(arguments)
-    )
-    texts = str(first), str(second)
-    if any("?" in text for text in texts) and list_lossy_forms(texts[0]) & list_lossy_forms(texts[1]):
+    first, second = map(_to_comparable, require_list(arguments))
+    # `caf?` could have been `café`, or any other word with a non-ASCII character there.
+    may_be_lossy = "?" in str(first) or "?" in str(second)
+    if may_be_lossy and list_lossy_forms(str(first)) & list_lossy_forms(str(second)):
         raise ValueUnavailable(_LOSSY_TEXT)
     return first == second
+
+
+def _to_comparable(operand: Any) -> str | list[str]:
+    if isinstance(operand, list):
+        return [to_text(item) for item in operand]
+    return to_text(operand)
 
 
 PURE_FUNCTIONS: Final[Mapping[str, Callable[[Any], Any]]] = {

@@ -1,4 +1,9 @@
-"""Derive a resource's attributes and its reader's id from CloudFormation's id and the properties."""
+"""Derive a resource's attributes and its reader's id from CloudFormation's id and the properties.
+
+CloudFormation's physical id is not always enough to read a resource. For example, an API stage is also
+identified by its API. A type's declaration has patterns for such ids and for its ARNs, as in
+`{props.RestApiId}|{id}`. This module fills them in.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +27,7 @@ from driftwarden.state.template.inputs import Lookups
 from driftwarden.state.template.unknowns import has_secret
 
 _PLACEHOLDER: Final = re.compile(r"\{([\w.]+)(?:=([^{}]*))?\}")
+"""Matches `{path}` and `{path=default}`."""
 _PROPERTY_PLACEHOLDER: Final = re.compile(r"\{props\.(\w+)")
 _PSEUDO_PARAMETERS: Final = {
     "account": "AWS::AccountId",
@@ -71,26 +77,36 @@ class ResourceIdentity:
         """Return the record with its reader's id, or with the reason why that id is unknown."""
         spec = self.spec
         uses_service = spec.has_reader and not any(map(self._is_declared, spec.cloud_control_if))
-        record = replace(self.record, provisioned_by="sdk" if uses_service else "cc-api")
-        pattern = spec.reader_id if uses_service or not spec.has_reader else ""
+        provisioned_by = "sdk" if uses_service else "cc-api"
+        record = replace(self.record, provisioned_by=provisioned_by)
+        if not self.id:
+            error = UnknownValue(path=(), reason="CloudFormation reports no physical id")
+            return replace(record, id_error=error)
+
+        pattern = spec.reader_id
+        if spec.has_reader and not uses_service:
+            pattern = ""  # The declared pattern is for the service's API, but Cloud Control is used.
+
         try:
-            if not self.id:
-                raise ValueUnavailable("CloudFormation reports no physical id")  # noqa: TRY301
-            reader_id = self.fill(
-                pattern or ("{id}" if uses_service else self._build_cloud_control_pattern())
-            )
-            record = replace(record, physical_id=reader_id)
             if uses_service:
+                record = replace(record, physical_id=self.fill(pattern or "{id}"))
                 self._check_request_properties()
+            else:
+                reader_id = self.fill(pattern or self._build_cloud_control_pattern())
+                record = replace(record, physical_id=reader_id)
         except ResourceMissing:
             return replace(record, is_missing=True)
-        except ValueUnavailable as error:
-            return replace(record, id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable))
-        is_from_properties = isinstance(pattern, str) and bool(pattern) and "{id" not in pattern
-        forms = list_recorded_id_forms(spec.name)
-        # A function that translates an id knows all of its forms.
-        is_known_form = bool(forms) if callable(pattern) else classify_id(self.id) in forms
-        return replace(record, id_verified=is_from_properties or is_known_form)
+        except ValueUnavailable as cause:
+            return replace(record, id_error=UnknownValue(path=(), reason=str(cause), fixable=cause.fixable))
+        return replace(record, id_verified=self._is_verified(pattern))
+
+    def _is_verified(self, pattern: Pattern) -> bool:
+        """Return whether the reader's id is certainly right, so that "not found" proves a deletion."""
+        recorded_forms = list_recorded_id_forms(self.spec.name)
+        if callable(pattern):
+            return bool(recorded_forms)  # A function that translates an id knows all of its forms.
+        is_from_properties = bool(pattern) and "{id" not in pattern
+        return is_from_properties or classify_id(self.id) in recorded_forms
 
     def list_arns(self) -> dict[str, str]:
         """Return the ARN attributes that need no request."""
@@ -105,7 +121,9 @@ class ResourceIdentity:
         """Return the result of `Fn::GetAtt`, or raise `ValueUnavailable`."""
         declared = self.spec.attributes.get(name)
         if declared is not None:
-            return self._read(name) if isinstance(declared, LiveAttribute) else self.fill(declared)
+            if isinstance(declared, LiveAttribute):
+                return self._read_live_attribute(name)
+            return self.fill(declared)
         if part := self._find_identifier_part(name):
             return part
         path = tuple(name.split("."))
@@ -113,46 +131,61 @@ class ResourceIdentity:
         if not is_read_only and name in self.schema.root.properties and self._is_declared(name):
             return self._get_property(name)
         if is_read_only and not self.spec.has_reader and IMMUTABLE_NAME.fullmatch(name):
-            return self._read(name)
+            return self._read_live_attribute(name)
         raise ValueUnavailable("only a stack event can give its deployed value")
 
     def fill(self, pattern: Pattern) -> str:
         """Expand a pattern (see `resources/spec/identity.py`), or raise `ValueUnavailable`."""
-        return pattern(self) if callable(pattern) else _PLACEHOLDER.sub(self._fill_placeholder, pattern)
+        if callable(pattern):
+            return pattern(self)
+        return _PLACEHOLDER.sub(self._fill_placeholder, pattern)
 
     def _fill_placeholder(self, match: re.Match[str]) -> str:
         self.locators.update(_PROPERTY_PLACEHOLDER.findall(match[0]))
-        value = self._get(match[1])
-        if value is ABSENT and match[2] is not None:
-            return match[2]
+        path, default = match.groups()
+        value = self._get_placeholder_value(path)
+        if value is ABSENT and default is not None:
+            return default
         if has_unknown(value) or has_secret(value):
             raise self._evaluator.reasons.explain(value)
         try:
-            return ",".join(map(to_text, value)) if isinstance(value, list) else to_text(value)
+            if isinstance(value, list):
+                return ",".join(map(to_text, value))
+            return to_text(value)
         except TypeError:
-            raise ValueUnavailable(f"the resource has no valid {match[1].removeprefix('props.')}") from None
+            raise ValueUnavailable(f"the resource has no valid {path.removeprefix('props.')}") from None
 
-    def _get(self, path: str) -> Any:
+    def _get_placeholder_value(self, path: str) -> Any:
         root, _, rest = path.partition(".")
         if root == "id":
-            return get_path(self.id.split("|"), rest) if rest else self.id
+            if rest:
+                return get_path(self.id.split("|"), rest)
+            return self.id
         if root == "attrs":
             return self.get_attribute(rest)
         if root == "props":
             name, _, rest = rest.partition(".")
             value = self._get_property(name)
-            return get_path(value, rest) if isinstance(value, Mapping) else value
+            if not isinstance(value, Mapping):
+                return value
+            return get_path(value, rest)
         return self._evaluator.parameters[_PSEUDO_PARAMETERS[root]]
 
     def _is_declared(self, name: str) -> bool:
-        return self._get(f"props.{name}") is not ABSENT
+        return self._get_placeholder_value(f"props.{name}") is not ABSENT
 
     def _build_cloud_control_pattern(self) -> str:
         """Fill the primary identifier from the properties, with the physical id as the one missing part."""
         names = self.schema.identifier
         if len(names) <= len(self.id.split("|")):
             return "{id}"
-        parts = [f"{{props.{name}}}" if self._is_declared(name) else "{id}" for name in names]
+
+        parts = []
+        for name in names:
+            if self._is_declared(name):
+                parts.append("{props." + name + "}")
+            else:
+                parts.append("{id}")
         if parts.count("{id}") > 1:
             raise ValueUnavailable(f"Cloud Control needs {', '.join(names)}, which are not all declared")
         return "|".join(parts)
@@ -164,28 +197,36 @@ class ResourceIdentity:
         parts = self.fill(self._build_cloud_control_pattern()).split("|", len(names) - 1)
         part = parts[names.index(name)]
         # Some older types report a name where the schema has an ARN, or the reverse.
-        is_arn = part.startswith("arn:")
-        is_mismatch = name.endswith("Name") if is_arn else name.lower().endswith("arn")
-        return "" if is_mismatch else part
+        if part.startswith("arn:"):
+            is_mismatch = name.endswith("Name")
+        else:
+            is_mismatch = name.lower().endswith("arn")
+        if is_mismatch:
+            return ""
+        return part
 
     def _check_request_properties(self) -> None:
         """Reject unknown request parameters. Without them, a reader could take the resource for deleted."""
-        params = str(self.spec.calls[0].params) if self.spec.calls else ""
+        params = ""
+        if self.spec.calls:
+            params = str(self.spec.calls[0].params)
+
         for path in (*_PROPERTY_PLACEHOLDER.findall(params), *self.spec.located_by):
             name, _, field = path.partition(".*.")
             self.locators.add(name)
             value = self._get_property(name)
             if field and isinstance(value, list):
-                value = [item.get(field) if isinstance(item, Mapping) else item for item in value]
+                value = [_get_field(item, field) for item in value]
             if has_unknown(value):
                 raise self._evaluator.reasons.explain(value)
 
-    def _read(self, name: str) -> Any:
+    def _read_live_attribute(self, name: str) -> Any:
         if name not in self._live:
             declared = self.spec.attributes.get(name)
-            record = (
-                self.record if isinstance(declared, LiveAttribute) and declared.call else self.translate()
-            )
+            if isinstance(declared, LiveAttribute) and declared.call:
+                record = self.record
+            else:
+                record = self.translate()
             if record.id_error:
                 raise ValueUnavailable(record.id_error.reason, fixable=record.id_error.fixable)
             try:
@@ -195,3 +236,9 @@ class ResourceIdentity:
         if isinstance(self._live[name], ValueUnavailable):
             raise self._live[name]
         return self._live[name]
+
+
+def _get_field(element: Any, name: str) -> Any:
+    if isinstance(element, Mapping):
+        return element.get(name)
+    return element  # It can be a token for the whole element.

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable as ValueUnavailable  # noqa: PLC0414 - raised by lookups
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.spec.partition import get_url_suffix
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
+
+ALL_PARAMETERS: Final = "*"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,7 +23,7 @@ class StackInputs:
         physical_ids: CloudFormation's ids by logical id.
         parameters: `ParameterValue` by name. A template's `Default` is never used.
         resolved_parameters: `ResolvedValue` by name, for SSM parameter types.
-        secret_parameters: The parameters to which the parent stack passes a secret; `*` for all.
+        secret_parameters: The parameters to which the parent stack passes a secret, or `ALL_PARAMETERS`.
     """
 
     stack_id: str

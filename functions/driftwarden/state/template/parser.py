@@ -25,12 +25,11 @@ QUESTION_MARK: Final = "\ufdd0"
 
 _INTEGER: Final = re.compile(r"0|-?[1-9][0-9]{0,17}")
 _DECIMAL: Final = re.compile(r"-?(0|[1-9][0-9]{0,14})\.[0-9]{1,15}")
-_KEYWORDS: Final = {
-    spelling: value
-    for value, words in ((True, "true yes on"), (False, "false no off"), (None, "null ~"))
-    for word in words.split()
-    for spelling in (word, word.upper(), word.title())
-} | {"": None}
+_KEYWORDS: Final[Mapping[str, bool | None]] = {
+    **dict.fromkeys(("true", "True", "TRUE", "yes", "Yes", "YES", "on", "On", "ON"), True),
+    **dict.fromkeys(("false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF"), False),
+    **dict.fromkeys(("null", "Null", "NULL", "~", ""), None),
+}
 
 
 class TemplateError(StateUnreadable):
@@ -76,6 +75,11 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
     document = parse_document(body)
     if not isinstance(document, Mapping) or "Resources" not in document:
         raise TemplateError("The template has no Resources section.")
+
+    if isinstance(body, str):
+        size = len(body)
+    else:
+        size = _measure(document)
     return Template(
         resources=_get_typed_entries(document, "Resources"),
         parameters=_get_typed_entries(document, "Parameters"),
@@ -83,15 +87,36 @@ def parse_template(body: str | Mapping[str, Any]) -> Template:
         conditions=_get_section(document, "Conditions"),
         mappings=_get_section(document, "Mappings"),
         document=document,
-        size=len(body) if isinstance(body, str) else _measure(document),
+        size=size,
     )
 
 
 def parse_document(body: Any) -> Any:
     """Parse JSON or YAML text, or take a parsed value, within a template's limits. Raises TemplateError."""
-    document = _parse_text(body) if isinstance(body, str) else body
+    document = body
+    if isinstance(body, str):
+        document = _parse_text(body)
     _measure(document)
     return document
+
+
+def get_function_name(tag: str | None) -> str | None:
+    """Return the intrinsic function that a YAML tag stands for, such as `Fn::If` for `!If`."""
+    if tag is None or tag == "!" or not tag.startswith("!"):
+        return None
+    name = tag.removeprefix("!")
+    if name in ("Ref", "Condition"):
+        return name
+    return f"Fn::{name}"
+
+
+def list_child_nodes(value: Any) -> list[Any]:
+    """Return the keys and values of a map, the elements of a list, or nothing for a scalar."""
+    if isinstance(value, Mapping):
+        return [*value, *value.values()]
+    if isinstance(value, list):
+        return value
+    return []
 
 
 def _has_macro_call(value: Any) -> bool:
@@ -118,14 +143,15 @@ def _get_typed_entries(document: Mapping[str, Any], section: str) -> dict[str, M
 
 def _measure(document: Any) -> int:
     """Return the approximate length of the document as JSON. Raise TemplateError if it exceeds a limit."""
-    nodes = characters = 0
+    nodes = 0
+    characters = 0
     pending = [(document, 0)]
     while pending:
         value, depth = pending.pop()
         if isinstance(value, str):
             characters += len(value)
         elif isinstance(value, Mapping | list):
-            children = [*value, *value.values()] if isinstance(value, Mapping) else value
+            children = list_child_nodes(value)
             nodes += len(children)
             pending += [(child, depth + 1) for child in children]
         if depth > MAX_DEPTH:
@@ -164,12 +190,15 @@ def _parse_yaml(text: str) -> Any:
     try:
         events = yaml.parse(text, getattr(yaml, "CBaseLoader", yaml.BaseLoader))
         root = next((event for event in events if isinstance(event, yaml.NodeEvent)), None)
-        document = _YamlBuilder(events).build(root, 0) if root else None
+        document = None
+        if root:
+            document = _YamlBuilder(events).build(root, 0)
         if any(isinstance(event, yaml.CollectionStartEvent) for event in events):
             raise TemplateError("The template contains more than one YAML document.")
     except (yaml.YAMLError, UnicodeError) as error:
-        mark = getattr(error, "problem_mark", None)
-        position = f" at line {mark.line + 1}, column {mark.column + 1}" if mark else ""
+        position = ""
+        if mark := getattr(error, "problem_mark", None):
+            position = f" at line {mark.line + 1}, column {mark.column + 1}"
         raise TemplateError(f"The template is not valid JSON or YAML{position}.") from None
     return document
 
@@ -196,13 +225,14 @@ class _YamlBuilder:
                 raise _build_error(event, "an undefined or recursive alias")
             return self._anchors[event.anchor]
         if isinstance(event, yaml.ScalarEvent):
-            value = _parse_plain_scalar(_get_text(event)) if event.implicit[0] else _get_text(event)
+            value = _parse_scalar(event)
         elif isinstance(event, yaml.SequenceStartEvent):
             value = [self.build(item, depth + 1) for item in self._iter_members()]
         else:
             value = self._build_map(depth)
-        if event.tag and event.tag.startswith("!") and (name := event.tag[1:]):
-            value = {name if name in ("Ref", "Condition") else f"Fn::{name}": value}
+
+        if function := get_function_name(event.tag):
+            value = {function: value}
         if event.anchor:
             self._anchors[event.anchor] = value
         return value
@@ -210,7 +240,9 @@ class _YamlBuilder:
     def _iter_members(self) -> Iterator[Any]:
         import yaml
 
-        while not isinstance(event := next(self._events), yaml.CollectionEndEvent):
+        for event in self._events:
+            if isinstance(event, yaml.CollectionEndEvent):
+                return
             yield event
 
     def _build_map(self, depth: int) -> dict[str, Any]:
@@ -219,8 +251,11 @@ class _YamlBuilder:
             if not hasattr(key, "value"):
                 raise _build_error(key, "a key that is not text")
             fields[_get_text(key)] = self.build(next(self._events), depth + 1)
+
         merged = fields.pop("<<", [])
-        for source in merged if isinstance(merged, list) else [merged]:
+        if not isinstance(merged, list):
+            merged = [merged]
+        for source in merged:
             if not isinstance(source, Mapping):
                 raise _build_error(key, "a merge of a value that is not a map")
             self._merged_keys += 1 + len(source) + len(fields)
@@ -238,7 +273,13 @@ def _build_error(event: Any, problem: str) -> TemplateError:
     return TemplateError(f"The template has {problem} at line {event.start_mark.line + 1}.")
 
 
-def _parse_plain_scalar(text: str) -> Any:
+def _parse_scalar(event: Any) -> Any:
+    text = _get_text(event)
+    is_plain, _ = event.implicit  # A plain scalar has neither quotes nor a tag.
+    if not is_plain:
+        return text
     if _INTEGER.fullmatch(text):
         return int(text)
-    return float(text) if _DECIMAL.fullmatch(text) else _KEYWORDS.get(text, text)
+    if _DECIMAL.fullmatch(text):
+        return float(text)
+    return _KEYWORDS.get(text, text)

@@ -1,4 +1,9 @@
-"""Resolve a template's resources to the values with which they were deployed."""
+"""Resolve a template's resources to the values with which they were deployed.
+
+Most values follow from the template, its parameters and the physical ids. Others need a lookup in AWS, such
+as an export. What is still unknown then, such as a custom resource's attribute, is taken from the stack event
+in which CloudFormation recorded the resource's properties.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, RETAIN_POLICIES, Properties, ResourceState, UnknownValue
@@ -20,12 +25,25 @@ from driftwarden.secrets.physical_ids import is_name_path
 from driftwarden.secrets.references import MASK
 from driftwarden.state.template.evaluator import UNKNOWN_ZONES, Evaluator, is_function
 from driftwarden.state.template.identifiers import ResourceIdentity
-from driftwarden.state.template.inputs import Lookups, StackInputs
+from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs
 from driftwarden.state.template.parser import Template, TemplateError
 from driftwarden.state.template.stack_outputs import OutputReference, add_current_outputs
 from driftwarden.state.template.unknowns import SECRET, PathCollector, collapse, fill_unknowns, has_secret
 
 _SECRET_ATTRIBUTE: Final = re.compile(r"(ApiKey|Password|PrivateKey|Secret(AccessKey|String)?|Token)$")
+_ALL_PROPERTIES: Final = ""
+"""The property name for a `Properties` section that is one function, such as `Fn::If`."""
+
+
+class _Property(NamedTuple):
+    """A top-level property of a resource."""
+
+    logical_id: str
+    name: str
+
+
+_NO_CONSUMER: Final = _Property("", "")
+"""Stands for an expression outside the properties of resources, such as an output."""
 
 
 class TemplateResolver:
@@ -60,11 +78,11 @@ class TemplateResolver:
             template, inputs, self.get_attribute, self._lookups.get_export, functions=functions
         )
         self._identities: dict[str, ResourceIdentity] = {}
-        self._values: dict[tuple[str, str], Any] = {}
+        self._values: dict[_Property, Any] = {}
         self._events: dict[str, Properties | ValueUnavailable | None] = {}
         self._secret_names: dict[str, bool] = {}
         self._dependencies: defaultdict[str, set[str]] = defaultdict(set)
-        self._in_progress: list[tuple[str, str]] = []
+        self._in_progress: list[_Property] = []
 
     def resolve_resource(self, logical_id: str) -> ResourceState:
         """Return the state of a resource in the template, whatever its condition."""
@@ -72,18 +90,19 @@ class TemplateResolver:
         if self._trusting_resolver is None or not record.unknown_values:
             return record
         current = self._trusting_resolver.resolve_resource(logical_id)
-        return add_current_outputs(
-            record, current, self._trusting_resolver._get_identity(logical_id).locators
-        )
+        locators = self._trusting_resolver._get_identity(logical_id).locators
+        return add_current_outputs(record, current, locators)
 
     def _build_record(self, logical_id: str) -> ResourceState:
         identity = self._get_identity(logical_id)
-        record, attributes = identity.translate(), identity.list_arns()
+        record = identity.translate()
+        attributes = identity.list_arns()
         values = self._get_properties(logical_id)
         declaration = self._template.resources[logical_id]
         if not isinstance(values, Mapping):
             error = self.evaluator.reasons.explain(values)
             return replace(record, id_error=UnknownValue(path=(), reason=str(error), fixable=error.fixable))
+
         paths = PathCollector(self.evaluator.reasons)
         depends_on = iter_strings(declaration.get("DependsOn"))
         return replace(
@@ -108,9 +127,10 @@ class TemplateResolver:
         return MASK in iter_strings(value) or has_secret(value)
 
     def get_secret_parameters(self, logical_id: str) -> frozenset[str]:
-        """Return the parameters of a nested stack that receive a secret, or `*` if any of them may."""
-        values = self._get_property(logical_id, "Parameters")
-        parameters = values if isinstance(values, Mapping) else {"*": values}
+        """Return the parameters of a nested stack that receive a secret, or `ALL_PARAMETERS`."""
+        parameters = self._get_property(logical_id, "Parameters")
+        if not isinstance(parameters, Mapping):
+            parameters = {ALL_PARAMETERS: parameters}
         return frozenset(name for name, value in parameters.items() if has_secret(value))
 
     def _get_identity(self, logical_id: str) -> ResourceIdentity:
@@ -134,8 +154,10 @@ class TemplateResolver:
     def _get_properties(self, logical_id: str) -> Any:
         declared = self._get_declared(logical_id)
         if is_function(declared):
-            result = self._evaluate(logical_id, "", declared)
-            return {} if result is ABSENT else result
+            result = self._evaluate(logical_id, _ALL_PROPERTIES, declared)
+            if result is ABSENT:
+                return {}
+            return result
         values = {name: self._get_property(logical_id, name) for name in declared}
         return {name: value for name, value in values.items() if value is not ABSENT}
 
@@ -143,32 +165,57 @@ class TemplateResolver:
         declared = self._get_declared(logical_id)
         if is_function(declared):
             values = self._get_properties(logical_id)
-            return values.get(name, ABSENT) if isinstance(values, Mapping) else values
-        return ABSENT if declared.get(name) is None else self._evaluate(logical_id, name, declared[name])
+            if not isinstance(values, Mapping):
+                return values
+            return values.get(name, ABSENT)
+        if declared.get(name) is None:
+            return ABSENT
+        return self._evaluate(logical_id, name, declared[name])
 
     def _evaluate(self, logical_id: str, name: str, expression: Any) -> Any:
-        """Evaluate a top-level property once. An empty `name` stands for all properties."""
-        key = (logical_id, name)
+        """Evaluate a top-level property, or `_ALL_PROPERTIES`, and cache the result."""
+        key = _Property(logical_id, name)
         if key in self._in_progress:
             raise ValueUnavailable("it depends on itself")
-        if key not in self._values:
-            self._in_progress.append(key)
-            try:
-                value = self.evaluator.evaluate(expression)
-            finally:
-                self._in_progress.pop()
-            event = self._get_event(logical_id) if self._needs_event(logical_id, name, value) else None
-            if isinstance(event, ValueUnavailable):
-                self.evaluator.reasons.add_failure(value, event)
-            elif event:
-                value = fill_unknowns(value, event.get(name, ABSENT) if name else event)
-            self._values[key] = value
-        return self._values[key]
+        if key in self._values:
+            return self._values[key]
+
+        self._in_progress.append(key)
+        try:
+            value = self.evaluator.evaluate(expression)
+        finally:
+            self._in_progress.pop()
+
+        if self._needs_event(logical_id, name, value):
+            value = self._fill_from_event(logical_id, name, value)
+        self._values[key] = value
+        return value
+
+    @property
+    def _consumer(self) -> _Property:
+        """The property that is being evaluated."""
+        if not self._in_progress:
+            return _NO_CONSUMER
+        return self._in_progress[-1]
+
+    def _fill_from_event(self, logical_id: str, name: str, value: Any) -> Any:
+        event = self._get_event(logical_id)
+        if isinstance(event, ValueUnavailable):
+            self.evaluator.reasons.add_failure(value, event)
+            return value
+        if not event:
+            return value
+        if name == _ALL_PROPERTIES:
+            return fill_unknowns(value, event)
+        return fill_unknowns(value, event.get(name, ABSENT))
 
     def _needs_event(self, logical_id: str, name: str, value: Any) -> bool:
         if not has_unknown(value) or collapse(value) == SECRET:
             return False
-        return value != UNKNOWN_ZONES or (name,) not in self._get_identity(logical_id).schema.create_only
+        if value == UNKNOWN_ZONES:
+            # Nobody can edit a create-only zone, so it is not worth a request.
+            return (name,) not in self._get_identity(logical_id).schema.create_only
+        return True
 
     def _get_event(self, logical_id: str) -> Properties | ValueUnavailable | None:
         """Return the deployed properties, the reason why the events are unreadable, or None."""
@@ -188,18 +235,22 @@ class TemplateResolver:
             return self.evaluator.reasons.add(reference.label, error)
 
     def _find_deployed_output(self, reference: OutputReference) -> str:
-        consumer, name = self._in_progress[-1] if self._in_progress else ("", "")
+        consumer, name = self._consumer
         # Read even if there is an event, which would have a secret output in plaintext.
         output = self._lookups.get_stack_output(reference, consumer)
         if output.value == MASK:
             return SECRET
         if not consumer:
             raise ValueUnavailable("its deployed result is not available")
+
+        # The event has the deployed value. The error makes a token, which `_fill_from_event` replaces.
         event = self._get_event(consumer)
         if isinstance(event, Mapping) and name in event:
             raise ValueUnavailable("the stack event does not contain it")
         if self._trusts_outputs or not output.may_have_changed:
             return output.value
+
+        # A second resolver uses the current output, for a scan to confirm it against the live value.
         if self._trusting_resolver is None:
             self._trusting_resolver = TemplateResolver(
                 self._template, self._inputs, self._lookups, trusts_outputs=True
@@ -208,39 +259,39 @@ class TemplateResolver:
 
     def get_attribute(self, logical_id: str, name: str) -> Any:
         """Return a resource's attribute, or its `Ref` if `name` is "". Raises `ValueUnavailable`."""
-        consumer = self._in_progress[-1][0] if self._in_progress else ""
+        consumer = self._consumer.logical_id
         self._dependencies[consumer].add(logical_id)
         if logical_id not in self._template.resources or not self._inputs.physical_ids.get(logical_id):
             raise ValueUnavailable("the stack has no such resource")
         identity = self._get_identity(logical_id)
         if identity.record.resource_type == NESTED_STACK_TYPE and name.startswith("Outputs."):
             output = self._lookups.get_nested_output(identity.record, name.removeprefix("Outputs."))
-            return SECRET if output == MASK else output
-        if (
-            identity.spec.secret_id
-            or _SECRET_ATTRIBUTE.search(name)
-            or self._has_secret_name(identity.record)
-        ):
+            if output == MASK:
+                return SECRET
+            return output
+
+        is_credential = identity.spec.secret_id or _SECRET_ATTRIBUTE.search(name)
+        if is_credential or self._has_secret_name(identity.record):
             return SECRET
+
         declared = identity.spec.attributes.get(name)
-        if (
-            isinstance(declared, LiveAttribute)
-            and declared.prefer_event
-            and consumer
-            and self._get_event(consumer)
-        ):
+        prefers_event = isinstance(declared, LiveAttribute) and declared.prefer_event
+        if prefers_event and consumer and self._get_event(consumer):
+            # This makes a token. The reason is shown only if `_fill_from_event` cannot replace it.
             raise ValueUnavailable("the stack event does not contain it")
-        return identity.get_attribute(name) if name else identity.id
+        if name:
+            return identity.get_attribute(name)
+        return identity.id
 
     def _has_secret_name(self, record: ResourceState) -> bool:
         """Return whether the physical id, and so every ARN, may contain a NoEcho value."""
         logical_id = record.logical_id
+        if SECRET not in self.evaluator.parameters.values():
+            return False
         if logical_id not in self._secret_names:
-            self._secret_names[logical_id] = SECRET in self.evaluator.parameters.values() and any(
-                SECRET in str(self._get_property(logical_id, name))
-                for name in self._get_declared(logical_id)
-                if is_name_path(record, (name,))
-            )
+            names = [name for name in self._get_declared(logical_id) if is_name_path(record, (name,))]
+            is_secret = any(SECRET in str(self._get_property(logical_id, name)) for name in names)
+            self._secret_names[logical_id] = is_secret
         return self._secret_names[logical_id]
 
 

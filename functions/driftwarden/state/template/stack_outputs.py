@@ -85,10 +85,13 @@ def add_current_outputs(
     paths = tuple(value.path for value in record.unknown_values if not overlaps(value.path, still_unknown))
     if not paths or current.no_echo_leaves != record.no_echo_leaves:
         return record
+
     outputs = CurrentOutputs(resolved=current.properties, unresolved=record.properties, paths=paths)
     assumed = {name: current.properties[name] for name in sorted(locators) if overlaps((name,), paths)}
     if not record.id_error or current.id_error or not assumed:
         return replace(record, current_outputs=outputs)
+
+    # The resource can be located only with the current outputs. Its id is then a guess, and not verified.
     return replace(
         record,
         physical_id=current.physical_id,

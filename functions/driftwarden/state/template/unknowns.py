@@ -1,4 +1,9 @@
-"""Track the unknown and secret parts of evaluated values, and fill them from stack events."""
+"""Track the unknown and secret parts of evaluated values, and fill them from stack events.
+
+A "token" is a placeholder text from `format_unknown` for such a part. Because it is text, it passes through
+`Fn::Join` and `Fn::Sub`. For example, `!Sub "admin:${Password}"` gives `admin:` followed by the token
+`SECRET`, and `PathCollector` then masks the whole string. `UnknownReasons` has the reason for each token.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,8 @@ def is_optional(value: Any) -> bool:
 def collapse(value: Any) -> str:
     """Return one unknown value, which has the tokens of `value` and is secret if any part of it is."""
     tokens = [token for text in iter_strings(value) for token in UNKNOWN_PATTERN.findall(text)]
-    tokens += [SECRET] if has_secret(value) else []
+    if has_secret(value):
+        tokens.append(SECRET)
     return "".join(token for token in dict.fromkeys(tokens) if token != OPTIONAL) or format_unknown("")
 
 
@@ -46,13 +52,20 @@ def fill_unknowns(value: Any, deployed: Any) -> Any:
         fields = {key: fill_unknowns(item, deployed.get(key, ABSENT)) for key, item in value.items()}
         return {key: item for key, item in fields.items() if item is not ABSENT}
     if isinstance(value, list):
-        return list(map(fill_unknowns, value, deployed)) if _is_aligned(value, deployed) else value
+        if not _is_aligned(value, deployed):
+            return value
+        return list(map(fill_unknowns, value, deployed))
     if not isinstance(value, str) or UNKNOWN_PREFIX not in value:
         return value
+
     if deployed is ABSENT or deployed is None:
-        return ABSENT if is_optional(value) else value
+        if is_optional(value):
+            return ABSENT
+        return value
     is_masked = any(CLOUDFORMATION_MASK in text for text in iter_strings(deployed))
-    return SECRET if is_masked or has_secret(value) else deployed
+    if is_masked or has_secret(value):
+        return SECRET
+    return deployed
 
 
 def _is_aligned(value: Any, deployed: Any) -> bool:
@@ -61,9 +74,9 @@ def _is_aligned(value: Any, deployed: Any) -> bool:
         is_same_length = isinstance(deployed, list) and len(value) == len(deployed)
         return is_same_length and all(map(_is_aligned, value, deployed))
     if isinstance(value, Mapping):
-        return isinstance(deployed, Mapping) and all(
-            _is_aligned(item, deployed.get(key)) for key, item in value.items()
-        )
+        if not isinstance(deployed, Mapping):
+            return False
+        return all(_is_aligned(item, deployed.get(key)) for key, item in value.items())
     if value is None or has_unknown(value) or has_secret(value):
         return True
     return isinstance(deployed, str | int | float) and to_text(value) == to_text(deployed)
@@ -113,11 +126,11 @@ class PathCollector:
         if isinstance(value, Mapping):
             return {key: self.convert(item, (*path, key)) for key, item in value.items()}
         if isinstance(value, list):
-            # List elements are matched whole, which is impossible if a field may be missing.
-            items = (collapse(item) if any(map(is_optional, iter_strings(item))) else item for item in value)
+            items = [_collapse_optional(item) for item in value]
             return [self.convert(item, (*path, index)) for index, item in enumerate(items)]
         if not isinstance(value, str) or UNKNOWN_PREFIX not in value:
             return value
+
         if UNKNOWN_PREFIX in value.replace(SECRET, ""):
             error = self.reasons.explain(value)
             is_whole = not UNKNOWN_PATTERN.sub("", value)
@@ -129,3 +142,10 @@ class PathCollector:
             self.secret_patterns.append(UNKNOWN_PATTERN.sub(REFERENCE_PREFIX + "NoEcho}}", value))
             return MASK
         return value.replace(OPTIONAL, "")
+
+
+def _collapse_optional(element: Any) -> Any:
+    """Make a list element unknown if one of its fields may be missing, because elements are matched whole."""
+    if any(is_optional(text) for text in iter_strings(element)):
+        return collapse(element)
+    return element
