@@ -20,7 +20,7 @@ from driftwarden.keep.eligibility import Candidate, check_candidate, check_stack
 from driftwarden.keep.patch import Patcher
 from driftwarden.keep.refusal import Refusal
 from driftwarden.reports.display import format_location
-from driftwarden.scan.resource.scanner import ResourceScanResult
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.state.cloudformation.loader import StackLoader
 
