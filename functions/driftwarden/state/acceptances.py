@@ -7,13 +7,14 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final, Literal, TypeAlias
 
-from pydantic import Field, field_validator
+from pydantic import Field
 
 from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
+from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
 from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
@@ -86,14 +87,17 @@ class AcceptanceDocument(VersionedModel):
     stack_arn: str = ""
     resources: ResourceEntries
 
-    @field_validator("resources")
     @classmethod
-    def _drop_withdrawn(cls, resources: ResourceEntries) -> ResourceEntries:
-        """Release 0.4.0 marked a withdrawn entry instead of deleting it."""
-        return {
-            name: [entry for entry in entries if not entry.to_dict().get("withdrawnAt")]
-            for name, entries in resources.items()
-        }
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        """Reject an object that still has a withdrawn entry, which would now count as an acceptance.
+
+        Releases before 0.5.0 marked such an entry with `withdrawnAt`, instead of deleting it.
+        """
+        for path, value in iter_leaves(content):
+            match path:
+                case ("resources", _logical_id, _index, "withdrawnAt") if value:
+                    return True
+        return False
 
 
 def digest_scope(record: ResourceState, path: Path) -> str:

@@ -99,15 +99,12 @@ def test_withdrawal_works_without_a_scanner_and_after_a_deployment(
     assert "is not accepted" in withdraw(watched, name).err
 
 
-@pytest.mark.parametrize("fields", [{}, {"withdrawnAt": "2026-01-01T00:00:00Z"}], ids=["ended", "withdrawn"])
-def test_forged_earlier_value_does_not_replace_the_template(
-    watched: WatchedStack, fields: dict[str, str]
-) -> None:
+def test_forged_earlier_value_does_not_replace_the_template(watched: WatchedStack) -> None:
     edit(watched, "Queue", 90)
     assert accept(watched, "Queue").status == 0
     (key,) = (key for key in watched.objects if "acceptances/" in key)
     document = json.loads(watched.objects[key])
-    document["resources"]["Queue"][0] |= {"value": 30, "previous": 5, "editsState": True, **fields}
+    document["resources"]["Queue"][0] |= {"value": 30, "previous": 5, "editsState": True}
     watched.objects[key] = json.dumps(document).encode()
     edit(watched, "Queue", 5)
 
