@@ -70,7 +70,8 @@ def _mask_new_value(
         return MASKED_VALUE
     if not has_pairs(get_property(new.resource_type, path[:-1])):
         return masked
-    return unwrap_pair(masked)
+    unwrapped: Redacted = unwrap_pair(masked)
+    return unwrapped
 
 
 def _replaces_secret(result: ResourceScanResult, new: ResourceState, path: Path, value: Any) -> bool:
