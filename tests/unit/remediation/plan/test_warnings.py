@@ -135,3 +135,13 @@ def test_destructive_update_counts_as_data_loss(type_name: str, path: str) -> No
         values={} if path == "ArchivePolicy" else {path: 1}, drifted=frozenset({path})
     )
     assert list_data_losses(record, desired, {path: 30})
+
+
+@pytest.mark.parametrize("resource_type", ["AWS::ApiGateway::Stage", "AWS::ApiGatewayV2::Stage"])
+@pytest.mark.parametrize(("desired", "is_refused"), [(ABSENT, True), ("", True), ("abc123", False)])
+def test_stage_must_keep_a_deployment(resource_type: str, desired: Any, is_refused: bool) -> None:
+    spec = get_declaration(resource_type)
+    assert spec is not None
+    refusal = spec.properties["DeploymentId"].refuse
+    assert isinstance(refusal, RevertWarning)
+    assert refusal.when(desired, "def456") is is_refused

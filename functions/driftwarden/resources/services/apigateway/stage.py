@@ -26,7 +26,7 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 
 
 def _read_method_settings(context: ResourceRead) -> Any:
@@ -207,7 +207,7 @@ STAGE = ParentType(
             request_path="/canarySettings",
             serialize=lambda canary: {**_CANARY_DEFAULTS, **to_request_value(_CANARY, canary)},
             unset=None,
-            warn=RevertWarning("a running canary ends", lambda desired, _: not desired),
+            warn=RevertWarning("a running canary ends", becomes_empty),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -220,7 +220,7 @@ STAGE = ParentType(
             write=_STAGE,
             unset=ABSENT,
             warn="later deployments are rolled back",
-            refuse=RevertWarning("a stage requires a deployment", lambda desired, _: not desired),
+            refuse=RevertWarning("a stage requires a deployment", becomes_empty),
             evidence="Stage reference",
         ),
         "Description": Prop(empty="", write=_STAGE),

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, r
 from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write, as_is
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 
 
 def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
@@ -84,7 +84,7 @@ ROUTE = ResourceType(
             write=_AUTHORIZE,
             warn=RevertWarning("anyone can call the route", becomes("NONE")),
             refuse=RevertWarning(
-                "the expected values have no authorization type for the route", lambda desired, _: not desired
+                "the expected values have no authorization type for the route", becomes_empty
             ),
         ),
         "AuthorizerId": Prop(

@@ -26,7 +26,7 @@ from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESC
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 
 
 def _build_inline_policies_reader(
@@ -113,7 +113,7 @@ _GROUP: Final = {"GroupName": "{id}"}
 
 _BOUNDARY_REMOVAL_WARNING: Final = RevertWarning(
     "removing the boundary grants the permissions that it currently blocks",
-    lambda desired, _: not desired or desired is ABSENT,
+    becomes_empty,
 )
 
 
