@@ -1,4 +1,4 @@
-"""This release reads the objects of all since 0.5.0. See also `test_upgrades.py` in `alerts` and `gate`."""
+"""This release reads the objects of all since 0.5.0. See also `test_upgrades.py` in `findings` and `gate`."""
 
 from __future__ import annotations
 
