@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import re
+from collections.abc import Iterator
+
+import pytest
 
 from tests.support.sources import SOURCES
 
@@ -32,3 +36,44 @@ def test_only_the_redactor_and_parsers_create_redacted_types() -> None:
         "core/formatting/paths.py",  # Parses stored paths.
         "findings/model.py",  # Reads a path from the finding history.
     }
+
+
+def find_dense_lines(source: str) -> Iterator[int]:
+    """Yield the lines that hide a decision in an expression, or that assign unrelated values together."""
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Assign) and assigns_several_values(node):
+            yield node.lineno
+        if isinstance(node, ast.Assign | ast.AnnAssign) and node.lineno == node.end_lineno:
+            continue
+        for child in ast.iter_child_nodes(node):
+            if isinstance(child, ast.IfExp):
+                yield child.lineno
+
+
+def assigns_several_values(node: ast.Assign) -> bool:
+    target = node.targets[0]
+    if not (isinstance(target, ast.Tuple) and isinstance(node.value, ast.Tuple)):
+        return False
+    is_swap = set(map(ast.unparse, target.elts)) == set(map(ast.unparse, node.value.elts))
+    return not is_swap
+
+
+def test_decisions_and_assignments_are_written_out() -> None:
+    assert [f"{name}:{line}" for name, source in SOURCES.items() for line in find_dense_lines(source)] == []
+
+
+@pytest.mark.parametrize(
+    ("source", "lines"),
+    [
+        ("unsent.update([stack] if failed else ())", [1]),
+        ("names += [name] if name else []", [1]),
+        ("size = 1 if small else 2 if medium else 3", [1]),
+        ("size = (\n1 if small else 2\n)", [2]),
+        ("names, count = [], 0", [1]),
+        ("size = 1 if small else 2", []),
+        ("old, new = new, old", []),
+        ("body, etag = stored", []),
+    ],
+)
+def test_only_a_short_choice_and_a_swap_are_allowed(source: str, lines: list[int]) -> None:
+    assert list(find_dense_lines(source)) == lines
