@@ -84,7 +84,9 @@ class ScanEvent(ScannerSettings):
         """The CloudTrail events that name each resource, by logical id."""
         events: dict[str, list[WriteEvent]] = {}
         for write in self.touched:
-            events.setdefault(write.logical_id, []).extend([write.event] if write.event else ())
+            recorded = events.setdefault(write.logical_id, [])
+            if write.event:
+                recorded.append(write.event)
         return events
 
 
@@ -105,7 +107,9 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
     # A nested stack ends with a deployment of its parent. A missing listed stack is an error.
     is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
     may_end = event.allow_destroyed or is_nested
-    account = event.role_arn.split(":")[4] if event.role_arn else ""
+    account = ""
+    if event.role_arn:
+        account = event.role_arn.split(":")[4]
     return event.model_copy(update={"account": account, "allow_destroyed": may_end})
 
 
@@ -118,7 +122,9 @@ def _apply_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEv
     else:
         for fleet, settings in environment.settings.items():
             # A person need not know which fleet has the stack.
-            if event.fleet in ("", fleet) and (member := _find_member(event, fleet, environment)):
+            if event.fleet and event.fleet != fleet:
+                continue
+            if member := _find_member(event, fleet, environment):
                 return event.model_copy(update=dict(settings) | member)
     raise StackNotWatched(f"This function does not scan stack {event.stack} in {event.region}.")
 

@@ -11,7 +11,6 @@ from aws_cdk import aws_iam as iam
 from driftwarden.fleet.organization import ORGANIZATION_ROLE_NAME, READER_ROLE_NAME
 
 from ..config.tables import ScheduledFleet
-from ..shared.quotas import DEFAULT_TOKEN_LENGTH
 from .nag import suppress_wildcard_arns
 
 MEMBER_ROLE_JUSTIFICATION: Final = (
@@ -25,6 +24,8 @@ UNIT_ACTIONS: Final = (
     "organizations:ListOrganizationalUnitsForParent",
 )
 LIST_ACTIONS: Final = ("organizations:ListAccounts", *UNIT_ACTIONS, "organizations:ListParents")
+_TOKEN_CHARS: Final = 100
+"""Room for the part of an ARN that CloudFormation resolves."""
 _MAX_ARN_CHARS: Final = 5900
 """Budget for the ARNs of one statement, so that it fits a managed policy."""
 
@@ -77,7 +78,7 @@ def allow_roles(role_arns: Iterable[str], sid: str = "AssumeRoles") -> Iterator[
     for arn in role_arns:
         size = len(f'"{arn}",')
         if cdk.Token.is_unresolved(arn):
-            size += DEFAULT_TOKEN_LENGTH
+            size += _TOKEN_CHARS
         if size > room:
             chunks.append([])
             room = _MAX_ARN_CHARS

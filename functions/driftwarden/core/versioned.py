@@ -80,10 +80,13 @@ class VersionedModel(ExtensibleModel):
         (supported,) = get_args(cls.model_fields["schema_version"].annotation)
         try:
             content = from_json(body)
-            version = content.get("schemaVersion") if isinstance(content, dict) else None
-            if type(version) is int and version > 0 and version != supported:
-                raise InvalidObjectError(body, "outdated" if version < supported else "newer")
-            if isinstance(content, dict) and cls.is_outdated(content):
+            if not isinstance(content, dict):
+                raise InvalidObjectError(body)
+            version = content.get("schemaVersion")
+            has_version = type(version) is int and version > 0
+            if has_version and version > supported:
+                raise InvalidObjectError(body, "newer")
+            if (has_version and version < supported) or cls.is_outdated(content):
                 raise InvalidObjectError(body, "outdated")
             return cls.model_validate(content)
         except ValueError:

@@ -119,7 +119,6 @@ def test_report_matches_schema(report: FleetReport) -> None:
 
 @pytest.mark.parametrize("indent", [None, 2, 4])
 def test_report_is_parsed_in_any_layout(report: FleetReport, indent: int | None) -> None:
-    """Release 0.4.0 indented by two spaces."""
     body = report.to_json_bytes()
     assert FleetReport.parse(body) == report
     assert FleetReport.parse(json.dumps(json.loads(body), indent=indent).encode()) == report
