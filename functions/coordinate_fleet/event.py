@@ -7,6 +7,7 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from runtime.function import DeploymentEnvironment, format_validation_error
@@ -20,7 +21,7 @@ class FleetEnvironment(DeploymentEnvironment):
     @property
     def own_account(self) -> str:
         """The id of the deployment's account."""
-        return self.own_reader_arn.split(":")[4]
+        return get_arn_account(self.own_reader_arn)
 
 
 class FleetEvent(BaseModel):

@@ -21,6 +21,7 @@ from pydantic import TypeAdapter
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.problems import redact_message
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -167,7 +168,7 @@ def _list_accounts(
 
 def _store_members(bucket: ReportBucket, roles: Sequence[str]) -> None:
     members = OrganizationAccounts(
-        listed_at=format_timestamp(datetime.now(UTC)), accounts=[role.split(":")[4] for role in roles]
+        listed_at=format_timestamp(datetime.now(UTC)), accounts=[get_arn_account(role) for role in roles]
     )
     bucket.put(ORGANIZATION_KEY, members.to_json_bytes())
 

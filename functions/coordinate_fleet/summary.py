@@ -20,6 +20,7 @@ from coordinate_fleet.metrics import emit_fleet_metrics
 from coordinate_fleet.problems import track_unscanned
 from coordinate_fleet.schedule import flag_missed_scans
 from coordinate_fleet.sender import FleetSender
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -145,7 +146,7 @@ def _find_unwatched(
     yield from chain.from_iterable(map_concurrently(find_buckets, roles))
 
     member_roles = chain.from_iterable(accounts.roles.values())
-    member_accounts = {role.split(":")[4] for role in member_roles}
+    member_accounts = {get_arn_account(role) for role in member_roles}
     with suppress(ConfigurationError):
         clients = create_organization_clients(event, environment)
         yield from find_unwatched_accounts(clients, event.watched_accounts | member_accounts)

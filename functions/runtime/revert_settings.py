@@ -17,6 +17,7 @@ from pydantic import BaseModel, ConfigDict, Field, Json
 from pydantic.alias_generators import to_camel
 
 from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import GateError, StateBucketNotFound, StateNotFound, UsageError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
 from driftwarden.core.findings import UndeclaredMode
@@ -258,7 +259,7 @@ class RevertEnvironment(FunctionEnvironment):
     def _apply_to_account(self, table: _Table, fleet: FleetDefinition, account: str) -> _Table | None:
         """Return a fleet's table with its roles in an account, or None if it does not cover the account."""
         roles = f"arn:{get_partition(self.clients.region)}:iam::{account}:role"
-        reader = next((arn for arn in fleet.role_arns if arn.split(":")[4] == account), None)
+        reader = next((arn for arn in fleet.role_arns if get_arn_account(arn) == account), None)
         writer: str | None = f"{roles}/{REVERT_ROLE_NAME}"
         revert = table.revert
         if not fleet.is_remote and account == self.clients.account_id:

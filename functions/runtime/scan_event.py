@@ -5,6 +5,7 @@ from typing import Any
 from pydantic import AwareDatetime, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import StackNotWatched, UsageError
 from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
 from driftwarden.fleet.settings import ScannerSettings
@@ -109,7 +110,7 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
     may_end = event.allow_destroyed or is_nested
     account = ""
     if event.role_arn:
-        account = event.role_arn.split(":")[4]
+        account = get_arn_account(event.role_arn)
     return event.model_copy(update={"account": account, "allow_destroyed": may_end})
 
 
@@ -135,7 +136,7 @@ def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) 
     from runtime.inventory_cache import load_cached_inventory
 
     inventory = load_cached_inventory(environment.bucket, fleet)
-    stack = event.get_stack_id(environment.alerts_topic_arn.split(":")[4])
+    stack = event.get_stack_id(get_arn_account(environment.alerts_topic_arn))
     member = next((m for m in (*inventory.members, *inventory.destroyed) if m.stack_id == stack), None)
     if member is None:
         return {}

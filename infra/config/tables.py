@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple, Self
 
 from pydantic import Field, ValidationInfo, field_validator
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.settings import RoleArn, Source
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.reverts import is_protected
@@ -183,7 +184,7 @@ class WatchedStack(StackTable):
     def identity(self) -> StackIdentity:
         account = ""
         if self.role_arn:
-            account = self.role_arn.split(":")[4]
+            account = get_arn_account(self.role_arn)
         return StackIdentity(account, self.region, self.ref.qualified_name)
 
     @property

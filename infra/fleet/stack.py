@@ -12,6 +12,7 @@ from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
 from driftwarden.aws.denials import EXTRA_READ_ACTIONS_ENV_VAR
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.organization import READER_ROLE_NAME
@@ -364,7 +365,7 @@ def _list_watched_buckets_and_accounts(config: DeploymentConfig) -> dict[str, li
     buckets: set[str] = set()
     for table in config.tables:
         if table.is_remote:
-            table_accounts = [arn.split(":")[4] for arn in table.reader_role_arns]
+            table_accounts = [get_arn_account(arn) for arn in table.reader_role_arns]
         else:
             table_accounts = [cdk.Aws.ACCOUNT_ID]
         accounts.update(table_accounts)

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Mapping
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
+from driftwarden.core.arns import get_arn_region
+
 _SERVICES_WITH_SOURCE_ACCOUNT = frozenset({"scheduler", "states"})
 """Services documented to send `aws:SourceAccount`. Lambda does not guarantee it."""
 
@@ -64,7 +66,7 @@ def allow_key_use(
     if cdk.Token.is_unresolved(key):
         region = cdk.Aws.REGION
     else:
-        region = key.split(":")[3]
+        region = get_arn_region(key)
 
     actions = ["kms:Decrypt"]
     if write:

@@ -13,6 +13,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
 from driftwarden.core.text_files import read_text
 from driftwarden.gate.iam.permission_check import RevertGrants, digest_physical_id
@@ -195,7 +196,7 @@ def _build_extra_statements(tables: Sequence[StackTable]) -> Iterator[iam.Policy
 
 def _build_account_conditions(tables: Sequence[StackTable]) -> Iterator[tuple[str, dict[str, list[str]]]]:
     """Yield IAM conditions, one of which holds for a role in any account of the tables."""
-    accounts = {arn.split(":")[4] for table in tables for arn in table.reader_role_arns}
+    accounts = {get_arn_account(arn) for table in tables for arn in table.reader_role_arns}
     if any(not table.is_remote for table in tables):
         accounts.add(cdk.Aws.ACCOUNT_ID)
     if accounts:

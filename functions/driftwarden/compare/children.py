@@ -18,6 +18,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.core.answer import NO, YES, Answer
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
@@ -270,7 +271,7 @@ def _names_principal(text: str, principal: str) -> bool:
         return True
     if not principal.endswith(":root"):
         return False
-    account_id = principal.split(":")[4]
+    account_id = get_arn_account(principal)
     return account_id in text
 
 

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from itertools import chain
 from typing import Any, Final
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.grouping import group_by
@@ -241,7 +242,7 @@ def _describe_region(source: StateSource, region: str) -> str:
 def _list_readable_accounts(listings: Mapping[StateSource, StackListing]) -> list[str]:
     roles = {source.role_arn for source in listings}
     roles -= {source.role_arn for source, listing in listings.items() if listing.has_failed}
-    return sorted(role.split(":")[4] for role in roles if role)
+    return sorted(get_arn_account(role) for role in roles if role)
 
 
 def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | None, str]:

@@ -10,6 +10,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import AfterValidator, BaseModel, Field, StringConstraints
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.settings import (
     TABLE_CONFIG,
@@ -143,7 +144,7 @@ class StateSource:
     @property
     def account(self) -> str:
         """The id of the role's account. The source must have a role."""
-        return _get_account(str(self.role_arn))
+        return get_arn_account(str(self.role_arn))
 
     def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
@@ -202,10 +203,6 @@ def _select_roles(table: FleetDefinition, member_roles: set[str]) -> list[str | 
     if not table.is_remote:
         return [None]
     # A role that the table names replaces the organization's role in that account.
-    named_accounts = {_get_account(role) for role in table.role_arns}
-    others = sorted(role for role in member_roles if _get_account(role) not in named_accounts)
+    named_accounts = {get_arn_account(role) for role in table.role_arns}
+    others = sorted(role for role in member_roles if get_arn_account(role) not in named_accounts)
     return [*table.role_arns, *others]
-
-
-def _get_account(role_arn: str) -> str:
-    return role_arn.split(":")[4]

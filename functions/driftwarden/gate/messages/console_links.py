@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from driftwarden.aws.console import build_console_url
+from driftwarden.core.arns import get_arn_region
 
 
 def build_execution_url(execution_arn: str) -> str:
@@ -16,4 +17,4 @@ def build_state_machine_url(state_machine_arn: str) -> str:
 
 
 def _build_base_url(arn: str) -> str:
-    return build_console_url(arn.split(":")[3], "states/home#")
+    return build_console_url(get_arn_region(arn), "states/home#")

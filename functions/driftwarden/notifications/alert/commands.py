@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import get_installation
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
@@ -135,7 +136,7 @@ def _list_account_steps(
 ) -> list[NextStep]:
     """Say which credentials the commands need, unless the alert is about one stack of our own account."""
     verbs = {step.command.split()[1] for step in steps if step.command}
-    account = context.topics[Route.TOPIC].split(":")[4]
+    account = get_arn_account(context.topics[Route.TOPIC])
     if not verbs or (outline.scan and not outline.scan.is_remote):
         return []
     text = f"Run these in account {account}"

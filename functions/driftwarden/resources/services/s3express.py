@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from driftwarden.core.arns import get_arn_partition
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.s3 import rules
@@ -19,7 +20,7 @@ def _build_bucket_arn(context: ResourceRead) -> Any:
     caller = context.get("caller.Arn")
     if caller is ABSENT:
         return ABSENT
-    partition = caller.split(":")[1]
+    partition = get_arn_partition(caller)
     return f"arn:{partition}:s3express:{context.region}:{context.get('caller.Account')}:bucket/{context.id}"
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
+from driftwarden.core.arns import get_arn_partition
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import Call
@@ -24,7 +25,7 @@ def _make_arn_builder(kind: str) -> Callable[[ResourceRead], str]:
         caller = context.get("caller.Arn", "")
         partition = "aws"
         if caller.startswith("arn:"):
-            partition = caller.split(":")[1]
+            partition = get_arn_partition(caller)
         account = context.get("caller.Account", "")
         return f"arn:{partition}:glue:{context.region}:{account}:{kind}/{get_name(context)}"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from driftwarden.core.arns import get_arn_region
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.resources.services.rds import common, maintenance, modify
@@ -63,7 +64,7 @@ def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
     if not copies:
         return ABSENT
     arn = copies[0]["DBInstanceAutomatedBackupsArn"]
-    return arn.split(":")[3]
+    return get_arn_region(arn)
 
 
 _MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
