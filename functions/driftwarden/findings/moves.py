@@ -9,9 +9,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.evidence import has_redacted_value, identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, Revisions, TrackedFinding
-from driftwarden.findings.parts import (
-    Closure,
-)
+from driftwarden.findings.parts import Closure
 from driftwarden.findings.revisions import restate_value
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.references import MASK

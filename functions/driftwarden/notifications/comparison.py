@@ -18,9 +18,7 @@ from driftwarden.findings.model import (
     FindingState,
     TrackedFinding,
 )
-from driftwarden.findings.parts import (
-    Closure,
-)
+from driftwarden.findings.parts import Closure
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Cause, Change, Hold, Route, Update, compute_id, get_cause
 from driftwarden.reports.document import Notice

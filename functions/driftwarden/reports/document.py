@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from pydantic import Field
 
@@ -142,6 +142,16 @@ class ScanReport(VersionedModel, StackFieldsMixin):
     snapshot_id: str = ""
     notices: list[Notice] = Field(default=[])
     scanned_resources: list[str] = Field(default=[])
+
+    @classmethod
+    def is_outdated(cls, content: dict[str, Any]) -> bool:
+        """Return whether a finding has the source `acceptance`, which only releases before 0.5.0 wrote."""
+        findings = content.get("findings")
+        if not isinstance(findings, list):
+            return False
+        return any(
+            isinstance(finding, dict) and finding.get("source") == "acceptance" for finding in findings
+        )
 
     @property
     def levels(self) -> dict[SeverityLevel, int]:

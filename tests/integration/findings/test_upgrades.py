@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from driftwarden.core.evidence import Expectation
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
@@ -43,6 +44,7 @@ TOO_OLD = {
         "expiresAt": "1970-01-01T00:00:00Z",
         "unsaved": {"findings": [OLD_FINDING]},
     },
+    LATEST: {"schemaVersion": 3, "findings": [{"source": "acceptance"}]},
     RULES: {
         "schemaVersion": 1,
         "uri": "",
@@ -215,6 +217,12 @@ def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStac
     assert stack.scan() == []
     (finding,) = json.loads(stack.objects[LATEST])["findings"]
     assert finding["suppression"]["reason"] == "being migrated"
+
+
+def test_missing_revision_of_a_stored_finding_is_no_deploy() -> None:
+    stored = Expectation(deployment="aa")
+    assert not Expectation(deployment="aa", revision="01").is_updated_since(stored)
+    assert Expectation(deployment="bb", revision="01").is_updated_since(stored)
 
 
 @pytest.mark.parametrize("key", TOO_OLD)
