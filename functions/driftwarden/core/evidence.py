@@ -46,10 +46,7 @@ class Expectation:
 
     def is_updated_since(self, before: Expectation) -> bool:
         """Return whether a deploy updated the resource itself."""
-        if before.revision:
-            return before.revision != self.revision
-        # Release 0.5.0 saves an older finding without a revision until a scan reports it again.
-        return before.deployment not in ("", self.deployment)
+        return before.revision != self.revision
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

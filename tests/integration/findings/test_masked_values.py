@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import json
-import re
 from typing import Any
 
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.findings.evidence import digest_live_value
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
@@ -17,7 +15,6 @@ from tests.support.memory.acceptances import drift, list_drift, list_entries
 from tests.support.memory.watched_stack import (
     HIDDEN,
     LOCATIONS,
-    SNAPSHOT,
     WatchedCloudFormationStack,
     WatchedStack,
 )
@@ -103,37 +100,6 @@ def test_acceptance_without_a_hash_announces_each_value(stack: WatchedStack) -> 
     stack.objects[key] = json.dumps(document).encode()
     set_token(stack, SECOND)
     assert list_kinds(stack.scan()) == ["accepted"]
-
-
-@pytest.mark.parametrize("value", [FIRST, SECOND])
-def test_finding_with_an_unbound_hash_alerts_only_for_another_value(
-    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, value: str
-) -> None:
-    set_token(stack, DEPLOYED)
-    stack.scan()
-    set_token(stack, FIRST)
-    with monkeypatch.context() as patch:
-        patch.setattr(
-            "driftwarden.scan.snapshots.open_findings.live_values._bind_hash", lambda *args: args[-1]
-        )
-        patch.setattr("driftwarden.findings.conversion.identify_value", lambda f: digest_live_value(f.live))
-        assert list_drift(stack.scan()) == [LOCATION]
-    set_token(stack, value)
-    assert (bool(stack.scan()), stack.response["exitStatus"]) == (value == SECOND, 1)
-
-
-@pytest.mark.parametrize("stack", ["parameter"], indirect=True)
-def test_acceptance_of_the_snapshots_hash_covers_only_that_value(stack: WatchedStack) -> None:
-    accept(stack)
-    (key,) = (key for key in stack.objects if "acceptances/" in key)
-    document = json.loads(stack.objects[key])
-    (entry,) = document["resources"]["Function"]
-    del entry["hash"]
-    (entry["value"],) = re.findall(r'"lastSeen":"(.+?)"', stack.objects[stack.get_key(SNAPSHOT)].decode())
-    stack.objects[key] = json.dumps(document).encode()
-    assert list_kinds(stack.scan()) == ["accepted"]
-    set_token(stack, SECOND)
-    assert list_drift(stack.scan()) == [LOCATION]
 
 
 def test_same_secret_has_another_hash_in_each_resource() -> None:

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.evidence import Expectation
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
@@ -217,12 +216,6 @@ def test_upgrade_keeps_rules_and_does_not_announce_them_again(stack: WatchedStac
     assert stack.scan() == []
     (finding,) = json.loads(stack.objects[LATEST])["findings"]
     assert finding["suppression"]["reason"] == "being migrated"
-
-
-def test_missing_revision_of_a_stored_finding_is_no_deploy() -> None:
-    stored = Expectation(deployment="aa")
-    assert not Expectation(deployment="aa", revision="01").is_updated_since(stored)
-    assert Expectation(deployment="bb", revision="01").is_updated_since(stored)
 
 
 @pytest.mark.parametrize("key", TOO_OLD)

@@ -32,7 +32,6 @@ from driftwarden.core.policy_copies import add_target, get_target, remove_target
 from driftwarden.core.property_paths import iter_nodes, overlaps
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.scan.resource.hashing import is_keyed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints
 
@@ -54,7 +53,7 @@ class AcceptanceMatcher:
         """Return the suppression of a difference whose live value is accepted. `finding` is its redaction."""
         if difference.target:
             return self._suppress_copy(difference, finding)
-        if (acceptance := self._find(difference, finding)) is None:
+        if (acceptance := self._find(finding)) is None:
             return None
         return Suppression(
             kind=SuppressionKind.ACCEPTANCE,
@@ -64,7 +63,7 @@ class AcceptanceMatcher:
             expires=acceptance.expires,
         )
 
-    def _find(self, difference: Difference, finding: Finding) -> Acceptance | None:
+    def _find(self, finding: Finding) -> Acceptance | None:
         # A value can be masked in one scan and not in the next.
         same = self._by_hash.get(finding.value_hash)
         if same and (finding.is_masked or has_masked([*same.path, same.value])):
@@ -81,11 +80,6 @@ class AcceptanceMatcher:
             return None
 
         last = max(nearby, key=lambda item: item.accepted_at)
-        # Release 0.5.0 keeps older entries whose value is the snapshot's hash of a secret.
-        if is_keyed(last.value):
-            if not difference.revertible and difference.live == last.value:
-                return last
-            return None
         # A mask that was accepted with a hash covers only that value. Without a hash, it covers any value.
         if finding.is_masked and any(item.hash for item in nearby):
             return None

@@ -40,7 +40,6 @@ from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
 from driftwarden.scan.snapshots.open_findings.live_values import (
     LiveValue,
-    bind_stored_hashes,
     check_live_value,
     hash_live_value,
     is_restored,
@@ -81,10 +80,7 @@ class OpenFindingChecker:
         located = group_by(findings, self._expectations.find_resource)
         departed = located.pop(None, ())
         self.ends = {finding.key: self._end_departed(finding) for finding in departed}
-        self._findings: dict[str, list[TrackedFinding]] = {}
-        for name, record in scanner.state.records.items():
-            if name in located:
-                self._findings[name] = [bind_stored_hashes(found, hasher, record) for found in located[name]]
+        self._findings = located
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
         """List the findings of a resource that its next capture must not absorb."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.elements import get_property, index_elements
@@ -61,38 +60,9 @@ def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, val
     if value is not ABSENT:
         content = sort_lists(to_json_value(value))
     value_hash = str(hasher(dumps([to_json_value(path), content])))[-_VALUE_DIGITS:]
-    return _bind_hash(hasher, record, f"{key_id[-_KEY_ID_DIGITS:]}:{value_hash}")
-
-
-def bind_stored_hashes(
-    finding: TrackedFinding, hasher: SecretHasher, record: ResourceState
-) -> TrackedFinding:
-    """Return a stored finding with hashes that can be compared with those of `hash_live_value`.
-
-    Release 0.5.0 saves an older finding with the hash of its value alone until a scan reports it again.
-    """
-    seen = finding.evidence.observation
-    if seen is None:
-        return finding
-    bound = replace(
-        seen,
-        hash=_bind_hash(hasher, record, seen.hash),
-        expected_hash=_bind_hash(hasher, record, seen.expected_hash),
-    )
-    if bound == seen:
-        return finding
-    return replace(finding, evidence=replace(finding.evidence, observation=bound))
-
-
-def _bind_hash(hasher: SecretHasher, record: ResourceState, value_hash: str) -> str:
-    """Add the resource to the hash of a value, so that no reader sees that two resources share a secret."""
-    key_id, _, digits = value_hash.partition(":")
-    if len(digits) != _VALUE_DIGITS:  # It is empty, or has the resource already.
-        return value_hash
-    bound = hasher(dumps([record.resource_type, record.physical_id, digits]))
-    if not bound:
-        return value_hash
-    return f"{key_id}:{bound[-_HASH_DIGITS:]}"
+    # Add the resource. Otherwise a reader could see that two resources have the same secret.
+    resource_hash = str(hasher(dumps([record.resource_type, record.physical_id, value_hash])))
+    return f"{key_id[-_KEY_ID_DIGITS:]}:{resource_hash[-_HASH_DIGITS:]}"
 
 
 def get_stored_hash(finding: TrackedFinding) -> str:
