@@ -12,6 +12,7 @@ from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceInd
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.acceptances import drift
 from tests.support.memory.watched_stack import (
     HISTORY,
     IGNORE_GROUP,
@@ -241,6 +242,14 @@ def test_command_says_what_to_do_about_a_history_that_is_too_old(stack: WatchedS
     assert "is outdated" in result.output
     assert "driftwarden scan Shop" in " ".join(result.output.split())
     assert stack.objects[HISTORY] == body
+
+
+def test_drift_warns_that_it_cannot_use_a_history_that_is_too_old(stack: WatchedStack) -> None:
+    stack.scan()
+    stack.objects[HISTORY] = json.dumps(TOO_OLD[HISTORY]).encode()
+    output = " ".join(drift(stack).output.split())
+    assert "is outdated" in output
+    assert "Its open findings are not checked" in output
 
 
 @pytest.mark.parametrize("scenario", ["cdkd", "rule"])

@@ -75,7 +75,12 @@ class SnapshotReader:
         get_key = cache(lambda: self._load_key(snapshot, stack))
         hashes.load(snapshot, get_key)
         hasher = create_hasher(get_key)
-        history = load_history(self.bucket, stack).record
+        stored = load_history(self.bucket, stack)
+        if stored.error:
+            self.warn(
+                f"the finding history of stack {name} {stored.error}. Its open findings are not checked."
+            )
+        history = stored.record
         known = history.list_live_findings()
 
         if snapshot is None:

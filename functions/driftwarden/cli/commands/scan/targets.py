@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.findings.store import load_history
+from driftwarden.findings.store import load_supported_history
 from driftwarden.fleet.deployment import FleetScanTarget
 from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.reports.storage.keys import HISTORIES
@@ -24,7 +24,7 @@ def select_targets(watched: WatchedStacks, queries: Sequence[StackQuery]) -> lis
         if not (found or named_fleets):
             raise watched.build_unknown_error(query)
         if is_finding_id(query.name):
-            history = load_history(watched.reports, found[0]).record
+            history = load_supported_history(watched.reports, found[0]).record
             complete_id(query.name, history.findings_by_id)  # Raises UsageError for an unknown id.
         stacks.update(found)
         fleets.update(named_fleets)

@@ -20,6 +20,7 @@ from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.event import FindingEvent
+from driftwarden.findings.model import NO_RESOURCE_TYPE
 from driftwarden.fleet.download import download_pages
 from driftwarden.fleet.filters import StackFilter
 from driftwarden.fleet.page import render_fleet_page
@@ -135,8 +136,7 @@ def _filter_findings(
     """Return the row with only the selected findings. No filter hides a failed or incomplete scan."""
 
     def is_selected(finding: FindingRow) -> bool:
-        is_about_scan = not finding.type
-        if is_about_scan:
+        if finding.type == NO_RESOURCE_TYPE:
             return True
         if not finding.severity.is_at_least(minimum):
             return False
