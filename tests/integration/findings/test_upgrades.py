@@ -247,7 +247,7 @@ def test_command_says_what_to_do_about_a_history_that_is_too_old(stack: WatchedS
 def test_drift_warns_that_it_cannot_use_a_history_that_is_too_old(stack: WatchedStack) -> None:
     stack.scan()
     stack.objects[HISTORY] = json.dumps(TOO_OLD[HISTORY]).encode()
-    output = " ".join(drift(stack).output.split())
+    output = " ".join(drift(stack, "--strict", "--reports-bucket", "reports").output.split())
     assert "is outdated" in output
     assert "Its open findings are not checked" in output
 
