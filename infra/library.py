@@ -70,8 +70,9 @@ class DriftScanner(Construct):
         self.alarms = common.alarms
         """The SNS topic for the alarms about Driftwarden itself."""
         self.viewers = common.users.viewers
+        """The managed policy for those who read findings."""
         self.responders = common.users.responders
-        """Managed policies for those who read findings, and for those who respond to alerts."""
+        """The managed policy for those who respond to alerts."""
         self.stacks = tuple(config.stacks)
         self.shared = add_code_assets(self, common)
 
@@ -133,8 +134,9 @@ class ApprovalGate(Construct):
         self.approvals = gate.topic
         """The SNS topic for approval requests."""
         self.requesters = gate.requesters
+        """The managed policy to attach to requesters."""
         self.approvers = gate.approvers
-        """Managed policies to attach to requesters and approvers."""
+        """The managed policy to attach to approvers."""
         if scanner.changes and gate.revert_role_arn:
             scanner.changes.ignore_revert_roles([gate.revert_role_arn])
 

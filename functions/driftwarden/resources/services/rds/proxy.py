@@ -113,9 +113,11 @@ def _get_target_group_name(context: ResourceRead) -> str:
 
 
 def _build_target_filter(kind: str) -> Callable[[Any], list[Any]]:
-    return lambda targets: pluck("RdsResourceId")(
-        [target for target in targets if target.get("Type") == kind]
-    )
+    def list_ids(targets: Any) -> Any:
+        matching = [target for target in targets if target.get("Type") == kind]
+        return pluck("RdsResourceId")(matching)
+
+    return list_ids
 
 
 _TARGET_GROUP_TAGS = build_tag_writes("TargetGroups.0.TargetGroupArn")

@@ -105,10 +105,9 @@ def _set_delivery_logging(update: ResourceUpdate) -> None:
 
 
 def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, str]]:
-    names = {protocol.lower(): protocol for protocol in _LOGGED_PROTOCOLS} | {
-        "http/s": "HTTP",
-        "https": "HTTP",
-    }
+    names = {protocol.lower(): protocol for protocol in _LOGGED_PROTOCOLS}
+    names |= {"http/s": "HTTP", "https": "HTTP"}
+
     by_protocol = {}
     for entry in entries or []:
         settings = dict(entry)
