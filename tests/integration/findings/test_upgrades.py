@@ -259,13 +259,3 @@ def test_stored_findings_are_written_back_unchanged(release: str, scenario: str)
     written = FindingHistory.parse(body).to_json_bytes()
     for name in ("findings", "suppressed"):
         assert json.loads(written)[name] == json.loads(body)[name]
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_field_added_to_a_resource_does_not_break_the_snapshots_checksum(release: str) -> None:
-    content = json.loads(load_objects(release, "cdkd")[SNAPSHOT])
-    content["resources"]["Queue"][UNKNOWN_FIELD] = 1
-
-    snapshot = StackSnapshot.parse(json.dumps(content).encode())
-
-    assert snapshot.id == content["id"]

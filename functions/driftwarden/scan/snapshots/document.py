@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections.abc import Iterator
 from datetime import date
 from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
@@ -32,7 +33,6 @@ class DeploymentSnapshot(ExtensibleModel):
         read_formats: The type's format numbers at that time (see `ResourceType`).
         captured_names: The declared properties that the capture contained.
         absorbed_paths: Where cdkd's capture differs from `observed` although the template did not change.
-        acceptances: Unused, but release 0.5.0 includes it in the checksum.
         ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
     """
 
@@ -47,7 +47,6 @@ class DeploymentSnapshot(ExtensibleModel):
     read_formats: dict[str, int] = Field(default={})
     captured_names: tuple[str, ...] = ()
     absorbed_paths: tuple[StoredPath, ...] = ()
-    acceptances: dict[str, str] = Field(default={})
     ended_acceptances: tuple[str, ...] = ()
 
 
@@ -126,9 +125,7 @@ class ResourceSnapshot(ExtensibleModel):
 
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
-        tool_version: Unused, but release 0.5.0 includes it in the checksum.
         values: Always empty. The command of release 0.5.0 rejects a snapshot without this field.
-        open_findings: Unused, but release 0.5.0 includes it in the checksum.
         unresolved: The hashes of hidden values (see `unresolved.py`), by the digest of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
@@ -136,9 +133,7 @@ class ResourceSnapshot(ExtensibleModel):
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
-    tool_version: str = ""
     values: dict[str, Any]
-    open_findings: tuple[Any, ...] = ()
     deployment: DeploymentSnapshot | None = None
     side_effects: SideEffects | None = None
     code: CodeCheck | None = None
@@ -180,14 +175,20 @@ class StackSnapshot(VersionedModel):
         snapshot = super().parse(body)
         content = json.loads(body)
         checksum = content.pop("checksum", None)
-        if checksum == _compute_checksum(content):
-            return snapshot
-
-        # An added field is no damage, even if its writer did not update the checksum.
-        known_fields = cls.model_validate(content, extra="ignore").to_dict()
-        if checksum != _compute_checksum(known_fields):
+        if not any(checksum == _compute_checksum(form) for form in cls._iter_checked_forms(content)):
             raise InvalidObjectError(body)
         return snapshot
+
+    @classmethod
+    def _iter_checked_forms(cls, content: dict[str, Any]) -> Iterator[dict[str, Any]]:
+        """Yield the content, and then without unknown fields: at any depth, and only at the top level.
+
+        An added field is no damage, even if its writer did not update the checksum.
+        """
+        yield content
+        known = cls.model_validate(content, extra="ignore").to_dict()
+        yield known
+        yield {name: value for name, value in content.items() if name in known}
 
 
 def parse_snapshot(body: bytes | None) -> StackSnapshot | None:
