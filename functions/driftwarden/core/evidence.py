@@ -1,4 +1,17 @@
-"""What a scan records about a finding, so that a later scan can prove that it ended."""
+"""What a scan records about a finding, so that a later scan can prove that it ended.
+
+Suppose that a template says 30, the live value is 60, and the next scan reports no difference. Either the
+live value went back to 30, or the template now says 60, or the template's value became unknown and matches
+anything. To tell these apart, a finding stores both sides: an `Expectation` for the expected value, and an
+`Observation` for the live one.
+
+Terms:
+    digest: A short hash without a key. It is only compared with the same digest from another scan.
+    capture: The live values that cdkd or a scanner recorded after a deploy, and that later scans expect.
+
+The finding history stores both classes. `unknown_fields` and `key_fields` let `core/versioned.py` preserve
+the fields that a newer release adds.
+"""
 
 from __future__ import annotations
 
@@ -15,14 +28,17 @@ class Expectation:
     Attributes:
         resource: The physical id.
         declared: The template's value at the finding's path.
-        deployment: The resource's whole declaration, with the stack's tags.
-        revision: Changes when a deploy updates the resource (see `digest_revision`).
+        deployment: What was deployed: the resource's whole declaration, with the stack's tags.
+        revision: Which update deployed it. It can change while `deployment` stays the same, for example
+            when a deploy sends another NoEcho value.
         attachments: The resources that attach rules, policies or children to this one.
         captured: The value that cdkd captured at the path.
-        acceptance_scope: What an acceptance of the finding would be tied to (see `digest_scope`).
+        acceptance_scope: The resource and its declaration at the path. An acceptance ends if they change.
         snapshot: The id of the stack's snapshot.
-        identity: Changes when that snapshot captures the resource anew (see `identify_resource`).
-        has_hash: Whether that snapshot has an earlier hash of the value, because the declared one is unknown.
+        identity: Changes if the resource is replaced or its stack is recreated, even with the same name.
+        has_capture: Whether cdkd's state has a capture of the resource.
+        has_hash: Whether the snapshot has an earlier hash of the value, because the declared one is unknown.
+        ignores_undeclared: Whether the scan was configured to ignore undeclared values.
     """
 
     resource: str = ""
@@ -55,12 +71,13 @@ class Observation:
 
     Attributes:
         hash: `{key id}:{HMAC}` of the resource, path and value under the snapshot's key, or "" without one.
-        parts: Digests of the redacted value or, for a list, of each unexpected element. None if a capture
-            cannot absorb the finding.
+        parts: Digests of the redacted value or, for a list, of each unexpected element. They identify the
+            edit in a later capture. None for a kind of finding that needs no such check, such as a deletion.
         expected: The expected value if it is a scalar and no secret, otherwise None.
         expected_hash: The expected value in the form of `hash`, or "" if it was not known.
-        references: Properties that only name resources of the stack. A policy is read through its `Roles`.
-        provisioned_by: Selects the reader of the resource (see `ResourceState`).
+        references: The properties that only name resources of the stack, or None. Reading the resource can
+            need them: an inline policy is found through its `Roles`.
+        provisioned_by: `cc-api` if the resource is read through Cloud Control, or `sdk` for its own service.
         built_in_level: The severity before a rule overrode it.
         is_provisional: Only scans during a deployment saw the finding.
         is_unproven: The comparison no longer reports the finding, but had no known value to compare with.

@@ -1,4 +1,8 @@
-"""The services under which CloudTrail logs the writes to a resource type, and their regions."""
+"""The services under which CloudTrail logs the writes to a resource type, and their regions.
+
+A CloudTrail record can concern a resource if its `list_written_sources` and the type's `list_event_sources`
+have a source in common, such as `sqs.amazonaws.com`.
+"""
 
 from __future__ import annotations
 
@@ -47,16 +51,24 @@ _SOURCES_BY_PREFIX: Final = {"application-autoscaling": "autoscaling", "cloudwat
 _SUPPORTING_ACTIONS: Final = ("iam:PassRole", "kms:", "sts:")
 """A read needs these actions, but they return none of the resource's settings."""
 _HOME_REGIONS: Final = {"aws-cn": "cn-north-1", "aws-us-gov": "us-gov-west-1"}
-_MULTI_REGION: Final = "MultiRegionAccessPoint"
-"""Counts as a service, because S3 logs these in us-west-2 (S3 User Guide, "Multi-Region Access Points")."""
+"""In these partitions, all global services log in one region."""
+_MULTI_REGION_MARKER: Final = "MultiRegionAccessPoint"
+"""Occurs in the names of the resource types and API operations of S3 Multi-Region Access Points."""
+_MULTI_REGION_PSEUDO_SERVICE: Final = "MultiRegionAccessPoint"
+"""A service name of our own, which no CloudTrail record has.
+
+S3 logs the writes to these access points in us-west-2 (S3 User Guide, "Multi-Region Access Points"), and its
+other writes in the bucket's region. Regions are looked up by service, so the access points need a separate
+name. `list_event_sources` adds it for their types and `list_written_sources` for their records.
+"""
 _GLOBAL_SERVICES: Final = {
     **dict.fromkeys(("budgets", "billingconductor", "ce", "cur", "organizations"), "us-east-1"),
     **dict.fromkeys(("cloudfront", "iam", "notifications-contacts", "route53", "shield", "waf"), "us-east-1"),
     **dict.fromkeys(("globalaccelerator", "networkmanager", "route53-recovery-control-config"), "us-west-2"),
-    _MULTI_REGION: "us-west-2",
+    _MULTI_REGION_PSEUDO_SERVICE: "us-west-2",
     "chatbot": "us-east-2",
 }
-"""The regions of their endpoints (botocore's `endpoints.json`), or of Chatbot's sample records."""
+"""The one region in which each logs. From botocore's `endpoints.json`, and Chatbot's sample records."""
 
 
 def get_event_source(resource_type: str) -> str:
@@ -104,8 +116,8 @@ def list_event_sources(resource_type: str) -> frozenset[str]:
     For example, the capacity of an `AWS::DynamoDB::GlobalTable` is set through Application Auto Scaling.
     """
     prefixes = {action.partition(":")[0].lower() for action in list_read_actions(resource_type)}
-    if _MULTI_REGION in resource_type:
-        prefixes.add(_MULTI_REGION)
+    if _MULTI_REGION_MARKER in resource_type:
+        prefixes.add(_MULTI_REGION_PSEUDO_SERVICE)
     return frozenset({get_event_source(resource_type), *map(_to_event_source, prefixes)})
 
 
@@ -124,8 +136,8 @@ def list_written_sources(record: Mapping[str, Any]) -> set[str]:
     if service in ("cloudcontrolapi", "cloudformation"):
         for resource_type in iter_strings(get_value(request, ("typeName",))):
             sources.add(get_event_source(resource_type))
-    if _MULTI_REGION in str(record.get("eventName")):
-        sources.add(_to_event_source(_MULTI_REGION))
+    if _MULTI_REGION_MARKER in str(record.get("eventName")):
+        sources.add(_to_event_source(_MULTI_REGION_PSEUDO_SERVICE))
 
     if len(sources) > 1:
         sources.discard(CLOUD_CONTROL)

@@ -1,13 +1,16 @@
-"""Remove the fields that a newer cdkd captures and our reader does not return. They would look removed.
+"""Keeps a field that cdkd reads and we do not from being reported as removed.
 
-The readers return every field of the bundled schemas, except those in `unread.json`. For any other field, the
-responses are converted again with that field added. No request is sent.
+cdkd's capture (`record.observed`) has the live values after the last deploy. If our read lacks one of its
+fields, either someone removed it, or our reader does not return it, as when cdkd is newer than we are. In the
+second case the field is dropped from the capture and reported as a gap: a value that was not compared.
+
+`unread.json` lists the fields of the bundled schemas that our readers lack. Any other field is tested by
+converting the stored responses again. No request is sent.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -47,6 +50,7 @@ class _CapturePruner:
         """Return the captured value at `path` without its unread fields."""
         if isinstance(value, list):
             return [self.prune(prop.element, item, (*path, index)) for index, item in enumerate(value)]
+        # Documents and tags are read whole, so a key that is missing from them was removed.
         if not isinstance(value, Mapping) or prop.closed or prop.is_resource_tags:
             return value
 
@@ -59,35 +63,62 @@ class _CapturePruner:
                 kept[name] = item
             elif live_values:
                 kept[name] = self.prune(child, item, child_path)
-            elif _is_unread(self._context, child, child_path, item):
+            elif _is_missed_by_reader(self._context, child, child_path, item):
                 self.gaps.append(Gap(path=child_path, reason=UNSUPPORTED_REASON))
             else:
                 kept[name] = item
         return kept
 
 
-def _is_unread(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
-    """Return whether a captured value can be missing from the read although AWS has it."""
+def _is_missed_by_reader(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
+    """Return True if our reader explains why a captured field is missing, and False if it was removed."""
+    is_listed_as_unsupported = prop.is_unread
+    if is_listed_as_unsupported:
+        return True
+
+    is_outside_schema = prop.is_unknown
+    # A key of a free-form map is returned even if it has a name such as `Password`.
+    if is_outside_schema or (prop.never_read_back and not prop.free):
+        return _is_dropped_by_reader(context, prop, path, value)
+    return _is_still_in_responses(context, path, value)
+
+
+def _is_dropped_by_reader(context: ReadContext, prop: PropertyContext, path: Path, value: Any) -> bool:
+    """Return whether the reader would leave out a field even if AWS returned it.
+
+    To find out, add the field to the stored responses and convert them again.
+    """
+    name = str(path[0])
+    if is_omitted_by_aws(context, str(path[-1])):
+        return False  # The API has such a field and did not return it, so it is really gone.
+    if name not in context.spec.readable_properties:
+        is_read_under_other_name = name in prop.rules.alternates
+        return not is_read_under_other_name
+    try:
+        converted = read_with_field(context, path, value, everywhere=True)
+        return not list(_iter_values(converted, path[1:]))
+    except PROBE_ERRORS:
+        return False  # The conversion needs another request or type of value, so the difference stands.
+
+
+def _is_still_in_responses(context: ReadContext, path: Path, value: Any) -> bool:
+    """Return whether AWS returned the captured value, and the reader skipped it.
+
+    Some fields are read only if the template declares them, or only without a capture. So convert the stored
+    responses again, as if the capture were the template.
+    """
     spec = context.spec
     name = str(path[0])
-    if prop.is_unread:
-        return True
-    if prop.is_unknown or (prop.never_read_back and not prop.free):
-        if is_omitted_by_aws(context, str(path[-1])):
-            return False
-        if name not in spec.readable_properties:
-            return name not in prop.rules.alternates
-        with suppress(*PROBE_ERRORS):
-            restored = read_with_field(context, path, value, everywhere=True)
-            return not list(_iter_values(restored, path[1:]))
-    elif name in spec.readable_properties and not is_deeply_empty(value):
-        # Some fields are read only if the template declares them, or only without a capture.
-        declared = replace(context.record, observed=None)
-        probe = OfflineContext(spec, declared, context.access, context.siblings, context.record.baseline)
-        probe.responses.update(context.responses)
-        with suppress(*PROBE_ERRORS):
-            return value in _iter_values(read_property(name, spec.properties[name], probe), path[1:])
-    return False
+    if name not in spec.readable_properties or is_deeply_empty(value):
+        return False
+
+    uncaptured = replace(context.record, observed=None)
+    offline = OfflineContext(spec, uncaptured, context.access, context.siblings, context.record.baseline)
+    offline.responses.update(context.responses)
+    try:
+        return value in _iter_values(read_property(name, spec.properties[name], offline), path[1:])
+    except PROBE_ERRORS:
+        return False  # The conversion needs another request or type of value, so the difference stands.
 
 
 def _iter_values(root: Any, path: Path) -> Iterator[Any]:

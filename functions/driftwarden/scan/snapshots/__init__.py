@@ -8,8 +8,8 @@ load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` fo
 
 1. After a deploy, take a new capture (`deployments.py`). Keep the earlier values that the deploy does not
    explain (`deployment_change.py`, `redeclared.py`, `absorbed.py`).
-2. Compare the undeclared values with the capture (`capture.py`), and the values that we cannot resolve with
-   their hashes (`unresolved.py`, `hidden_policies.py`).
+2. Compare the undeclared values with the capture (`capture_comparison.py`), and the values that we cannot
+   resolve with their hashes (`unresolved.py`, `hidden_policies.py`).
 3. Set aside what a deploy changed (`side_effects.py`), or a failed one left (`failed_stacks.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).

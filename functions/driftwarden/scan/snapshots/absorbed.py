@@ -2,6 +2,9 @@
 
 cdkd captures the live values at each deploy, with any edit that is live then. `deployment_change.py` finds
 those paths, and keeps their earlier values in the snapshot. A scan compares with the earlier values.
+
+For example, someone changes an undeclared timeout from 30 to 60, and an unrelated deploy follows. cdkd's
+capture (`record.observed`) now has 60. The snapshot (`deployment.observed`) still has 30, so 60 is reported.
 """
 
 from __future__ import annotations
@@ -23,7 +26,11 @@ from driftwarden.secrets.references import MASK, iter_tokens
 def restore_absorbed(
     deployment: DeploymentSnapshot, paths: Sequence[Path], result: ResourceScanResult, encoder: ValueEncoder
 ) -> ResourceState:
-    """Return the resource's state as it would be if cdkd had captured no edit at these paths."""
+    """Return the resource's state as it would be if cdkd had captured no edit at these paths.
+
+    Each path gets the snapshot's value. If that equals the template's, it gets the template's own form, with
+    any dynamic references. `template_paths` tells the comparison to allow undeclared fields there.
+    """
     record = encoder.record
     observed = record.observed
     if observed is None:
@@ -33,7 +40,8 @@ def restore_absorbed(
     for path in paths:
         stored = get_value(deployment.observed, path)
         declared = get_value(record.properties, path)
-        # A snapshot is untrusted, so its references must not reach the resolver.
+        # A forged snapshot could name any secret in a `{{resolve:...}}` token, so mask such tokens. Then put
+        # the live value in place of each mask and matching hash.
         value = map_leaves(stored, _mask_reference)
         value = encoder.restore(value, get_value(result.live, path))
         if declared is not ABSENT and stored == encoder.encode_value(path, declared):
@@ -68,6 +76,7 @@ def mark_absorbed(
         item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
     if item.suppression or not overlaps(item.path, deployment.absorbed_paths):
         return item
+    # Only a hash of the earlier value is left, so show the live value in that form, and allow no revert.
     if is_hashed(item.expected):
         item = replace(encoder.encode_difference(item), expected=item.expected, revertible=False)
     return replace(item, source=Source.SNAPSHOT, since=captured_at)

@@ -1,6 +1,10 @@
 """Match findings against acceptances, and find the acceptances that ended.
 
-Like an ignore rule, an acceptance sees a finding as reports print it, and can only suppress it.
+An acceptance is a person's decision to suppress the finding at one path while it has one value. It stores
+that value as reports print it, so a secret is only a mask (`***`). It can also store a keyed hash of the real
+value, which tells one masked value from another.
+
+An addition is a child that no stack declares, such as a subscription of a topic.
 """
 
 from __future__ import annotations
@@ -8,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
@@ -35,6 +39,9 @@ from driftwarden.core.unknown_values import has_masked
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints
 
+_THIS_RESOURCE: Final = ""
+"""A `PathIndex` wants a logical id, but each index here has only one resource."""
+
 
 class AcceptanceMatcher:
     """Applies the acceptances of one resource."""
@@ -46,7 +53,7 @@ class AcceptanceMatcher:
         self._context = context
         self._acceptances = acceptances
         self._type = result.record.resource_type
-        self._index = PathIndex(("", item.path, item) for item in acceptances)
+        self._index = PathIndex((_THIS_RESOURCE, item.path, item) for item in acceptances)
         self._by_hash = {item.hash: item for item in acceptances if item.hash}
 
     def suppress(self, difference: Difference, finding: Finding) -> Suppression | None:
@@ -64,31 +71,46 @@ class AcceptanceMatcher:
         )
 
     def _find(self, finding: Finding) -> Acceptance | None:
-        # A value can be masked in one scan and not in the next.
-        same = self._by_hash.get(finding.value_hash)
-        if same and (finding.is_masked or has_masked([*same.path, same.value])):
-            return same
+        """Return the acceptance that covers a finding's live value. The first case that applies decides."""
+        # 1. If either side is masked, the printed values cannot be compared, but equal hashes prove a match.
+        hash_match = self._by_hash.get(finding.value_hash)
+        if hash_match and (finding.is_masked or has_masked([*hash_match.path, hash_match.value])):
+            return hash_match
 
-        related = list(self._index.find("", self._type, finding.path))
-        nearby = [item for item in related if overlaps(item.path, [finding.path])]
-        if finding.kind is Kind.ADDITION and not nearby:
-            # `drift --accept` puts a bus's policy into cdkd's state. Its statements are then additions.
-            return next((item for item in related if _contains_child(item, finding)), None)
+        # 2. An addition may have been accepted as part of a property with another name, which the index also
+        # returns. For example, the accepted `Policy` of an event bus covers each statement in it.
+        candidates = list(self._index.find(_THIS_RESOURCE, self._type, finding.path))
+        overlapping = [item for item in candidates if overlaps(item.path, [finding.path])]
+        if finding.kind is Kind.ADDITION and not overlapping:
+            return next((item for item in candidates if _contains_child(item, finding)), None)
+
+        # 3. Compare with the values that were accepted at, above or below the finding's path.
         if may_have_lost_attachment(finding):
-            nearby = [item for item in nearby if item.kind == finding.kind or item is same]
-        if not (nearby and finding.path):
+            # An equal value is not enough for such a finding, so its kind or hash must match too.
+            overlapping = [item for item in overlapping if item.kind == finding.kind or item is hash_match]
+        return self._find_by_value(overlapping, finding)
+
+    def _find_by_value(self, acceptances: list[Acceptance], finding: Finding) -> Acceptance | None:
+        """Return the latest of the acceptances, if together they give the finding's live value."""
+        is_deleted_resource = not finding.path
+        if not acceptances or is_deleted_resource:
             return None
 
-        last = max(nearby, key=lambda item: item.accepted_at)
-        # A mask that was accepted with a hash covers only that value. Without a hash, it covers any value.
-        if finding.is_masked and any(item.hash for item in nearby):
+        latest = max(acceptances, key=lambda item: item.accepted_at)
+        # A mask that was accepted with a hash covers only that value, and `_find` found no equal hash.
+        # Without a hash, it covers any masked value.
+        if finding.is_masked and any(item.hash for item in acceptances):
             return None
-        if self._is_equivalent(self._get_accepted_value(nearby, finding), finding):
-            return last
+        if self._is_equivalent(self._get_accepted_value(acceptances, finding), finding):
+            return latest
         return None
 
     def _suppress_copy(self, difference: Difference, finding: Finding) -> Suppression | None:
-        """Match one copy of a policy. An acceptance of release 0.5.0 has no target, and covers any copy."""
+        """Match the copy of a policy that one of its targets has, such as `role/web`.
+
+        The target is removed from all paths, so that the usual rules apply. An acceptance of release 0.5.0
+        has no target, and covers any copy.
+        """
         targets = ("", get_target(finding.path))
         own = [
             replace(item, path=remove_target(item.path))
@@ -100,7 +122,11 @@ class AcceptanceMatcher:
         return matcher.suppress(replace(difference, target=""), replace(finding, path=path))
 
     def _get_accepted_value(self, acceptances: list[Acceptance], finding: Finding) -> Any:
-        """Return the accepted value at a finding's path. A list is reported as a whole or by element."""
+        """Return the accepted value at a finding's path.
+
+        A list can be accepted by element and reported as a whole, or the reverse. So if no acceptance has
+        exactly this path, apply them all to the expected value.
+        """
         if exact := [item for item in acceptances if item.path == finding.path]:
             return exact[-1].value
         values = replace_element(self._type, {}, finding.path, _normalize(finding.expected))
@@ -109,6 +135,7 @@ class AcceptanceMatcher:
         return get_element(self._type, values, finding.path)
 
     def _is_equivalent(self, accepted: Any, finding: Finding) -> bool:
+        """Return whether the accepted value means the same as the finding's live value."""
         accepted = unwrap_pair(accepted)
         live = unwrap_pair(_normalize(finding.live))
         if accepted == live:
@@ -129,11 +156,12 @@ class AcceptanceMatcher:
             is_equivalent = self._differ.is_equivalent
             return is_equivalent(prop, first, second) and is_equivalent(prop, second, first)
 
-        # The comparison allows any value in some fields that a snapshot watches, such as `CodeSha256`.
+        # The differ allows any value in some fields, such as `CodeSha256`. So trust its match only if it can
+        # also tell the live value from the expected one.
         return is_same(accepted, live) and not is_same(_normalize(finding.expected), live)
 
     def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
-        """Compare an addition as far as it was read."""
+        """Compare an addition. If its details may be unread, missing fields count as unchanged."""
         addition = self._result.get_addition(path)
         if addition and addition.child is None and isinstance(accepted, dict):
             live = accepted | live
@@ -141,7 +169,7 @@ class AcceptanceMatcher:
 
     @cached_property
     def _differ(self) -> ResourceDiffer:
-        """Compares as with a capture, so that an added field is a difference."""
+        """A differ that takes the accepted value as complete, so that an added field is a difference."""
         record = replace(self._result.record, observed={}, template_paths=())
         return ResourceDiffer.from_record(record, {}, self._context)
 
@@ -169,6 +197,8 @@ def find_accepted_captures(state: StackState) -> dict[str, list[Path]]:
     """Return the paths at which `drift --accept` wrote cdkd's capture, by logical id.
 
     `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
+
+    The capture (`record.observed`) is the copy of the live values in cdkd's state.
     """
     paths: dict[str, list[Path]] = {}
     for name, record in state.records.items():
@@ -194,17 +224,18 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     for difference in result.differences:
         paths.append(add_target(difference.path, difference.target))
         paths.append(result.mask_path(difference))
-    differing = PathIndex(("", path, path) for path in paths)
-    unwatched = [path for path in resource.unknown_paths if not overlaps(path, resource.hashed_paths)]
+    differing = PathIndex((_THIS_RESOURCE, path, path) for path in paths)
+    uncompared = [path for path in resource.unknown_paths if not overlaps(path, resource.hashed_paths)]
     for item in acceptances:
         path = item.path
         if has_masked(path[-1]):
-            path = path[:-1]  # Masked keys are numbered by position.
+            # Masked keys are numbered by position, which can change, so look at the whole map.
+            path = path[:-1]
         has_hash = overlaps(path, resource.hashed_paths)
         is_hidden = not has_hash and any(gap.hides(path) for gap in resource.gaps)
-        if is_hidden or overlaps(path, unwatched):
-            continue  # This scan cannot tell.
-        if not any(differing.find("", record.resource_type, path)):
+        if is_hidden or overlaps(path, uncompared):
+            continue  # The value was not compared, so the lack of a difference proves nothing.
+        if not any(differing.find(_THIS_RESOURCE, record.resource_type, path)):
             yield item.id
 
 

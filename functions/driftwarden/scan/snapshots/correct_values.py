@@ -3,6 +3,10 @@
 A new template is visible as soon as its deployment starts. If it closes port 22, the group still has the old
 rule for a while. A stable scan therefore stores a digest of each property, list element and child that it
 found correct. A value with a secret gets no digest, so it is reported as usual.
+
+1. While no deploy runs (the stack is stable), `digest_correct_values` records the values.
+2. `mark_correct_values` lists the differences whose live value is such a recorded one as `outdated_paths`.
+3. During a deploy, `omit_correct_values` reports those as gaps (not compared) instead of findings.
 """
 
 from __future__ import annotations
@@ -31,6 +35,8 @@ from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.secrets.redact import Redactor
 
 _CHILD_PATH: Final = ("Child",)
+"""A placeholder for the check for secrets, because an attached value has no property path."""
+_ANY_ELEMENT: Final = ""
 _REASON: Final = "a deploy is running, and the last scan before it found this value correct"
 
 
@@ -47,6 +53,10 @@ def digest_correct_values(
 
 
 def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
+    """Digest each property without a finding, and each list element without one.
+
+    A difference with a `parent` concerns one element, so the other elements of its list are still correct.
+    """
     root = get_root_context(result.record.resource_type)
     reported = [item for item in result.differences if not item.suppression]
     unchecked = (*(gap.path for gap in result.resource.gaps), *result.resource.unknown_paths)
@@ -65,7 +75,9 @@ def _digest_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dic
         if name not in skipped and not prop.read_only:
             edited = [item.live for item in reported if item.path[0] == name]
             if has_elements(prop):
-                correct += [((name, ""), item) for item in list_or_empty(value) if item not in edited]
+                correct += [
+                    ((name, _ANY_ELEMENT), item) for item in list_or_empty(value) if item not in edited
+                ]
             if not edited:
                 correct.append(((name,), value))
         digests[digest_value(name)] = _join_digests(encoder, correct)
@@ -146,6 +158,7 @@ def omit_correct_values(report: StackReport, redactor: Redactor) -> StackReport:
 
 
 def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
+    """Return whether the last stable scan recorded a difference's live value, or its absence, as correct."""
     name = str(item.path[0])
     digests = correct.get(digest_value(name))
     attached = correct.get(digest_value([name]), "")
@@ -153,7 +166,7 @@ def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[
         addition = result.get_addition(item.path)
         return addition is not None and _digest(addition.listed) in attached
     if (value := _get_values(result).get(name, ABSENT)) is ABSENT:
-        return digests is None
+        return digests is None  # Without an entry, the property was unset then too.
     parts = [value]
     if item.parent:
         parts.append(item.live)
@@ -177,6 +190,7 @@ def _get_values(result: ResourceScanResult) -> dict[str, Any]:
 
 
 def _join_digests(encoder: ValueEncoder, values: Iterable[tuple[Path, Any]]) -> str:
+    """Join the digests of the values without a secret. A path only serves to recognize secrets."""
     return " ".join(sorted({_digest(value) for path, value in values if not encoder.is_secret(path, value)}))
 
 

@@ -4,8 +4,17 @@ Suppose that someone changes a queue's undeclared `MaximumMessageSize`, and a de
 `DelaySeconds`. The new capture has the edited size: it has absorbed the edit. No change to the template
 explains that difference between the two captures, so the earlier size stays expected.
 
-A property is "reset" if the deploy changed its declaration, or one that it derives from. Its new value is
-trusted. If it has several parts (see `deployments.py`), that applies only to the parts that changed.
+The rule: trust the new capture only where the deploy explains it, and keep the values of open findings out of
+it.
+
+Terms:
+    capture: The live values that were recorded after a deploy, and that later scans expect. cdkd captures
+        some properties in its state (`record.observed`), and the scanner the others. `old.observed` and
+        `new.observed` have the undeclared values of both.
+    reset: The deploy changed the declaration of a property, or of one that it derives from, as `CodeSha256`
+        does from `Code`. That explains a new value.
+    part: A piece of a property that a deploy can change alone, such as one environment variable. If a reset
+        property has parts, only the changed parts are explained.
 """
 
 from __future__ import annotations
@@ -64,12 +73,14 @@ class DeploymentChange:
         aliases = {alias for name in redeclared for alias in get_aliases(resource_type, name)}
         self._reset = redeclared.union(derived, aliases)
 
+        # `parts` is keyed by the digest of a path.
         self._changed_parts = _find_changed_keys(old.parts, new.parts)
         whole = derived.union(spec.reset_whole)
         self._partly_reset = {name for name in redeclared - whole if digest_value([name]) in new.parts}
 
         # The deploy wrote these values, so they end even a finding that is open.
         no_longer_declared = old.declarations.keys() - new.declarations.keys()
+        # The deploy removed these properties or replaced them whole, as it does with code.
         self._rewritten = no_longer_declared | derived.intersection(spec.non_schema_fields)
 
     def apply(self, result: ResourceScanResult, context: ComparisonContext) -> DeploymentSnapshot:
@@ -98,6 +109,7 @@ class DeploymentChange:
         observed, still_open = self._keep_open_findings(observed, result, [*template_paths, *reported])
         absorbed_paths = [*absorbed, *(path for path in still_open if not self._is_captured_by_scanner(path))]
 
+        # A field that AWS introduced after this date is no edit. The date moves only with an update.
         schema_date = self._old.schema_date
         if self._reset or self._old.deployed_at != self._new.deployed_at:  # This resource was updated.
             schema_date = self._new.schema_date
@@ -113,7 +125,8 @@ class DeploymentChange:
     def _list_template_paths(self, result: ResourceScanResult) -> list[Path]:
         """List the paths at which the template, and no capture, supplies the expected value."""
         record = self._record
-        # The template has no value for an attribute that its list omits.
+        # A list of attributes, such as a load balancer's, declares only some of them. An open finding at
+        # another attribute needs the capture's value, so leave out its list.
         parents = {path[:-1] for path in self._open_paths if not self._is_declared(path)}
         attribute_lists = {
             path
@@ -122,6 +135,7 @@ class DeploymentChange:
         }
         paths = [path for path in result.record.template_paths if path not in attribute_lists]
 
+        # An omitted list of attachments, such as a role's policies, means that the template attaches none.
         attachments = get_type_rules(record.resource_type).detachable
         paths += [path for path in attachments if get_value(record.properties, path) is ABSENT]
         return paths
@@ -129,7 +143,11 @@ class DeploymentChange:
     def _keep_open_findings(
         self, observed: Any, result: ResourceScanResult, skipped: Sequence[Path]
     ) -> tuple[Any, list[Path]]:
-        """Return `observed` without the findings that the deploy captured but did not declare, and where."""
+        """Take the edits of open findings out of `observed`, so that they are still reported.
+
+        Returns:
+            The corrected capture, and the corrected paths. For a list element, that is its list's path.
+        """
         resource_type = self._record.resource_type
         paths = []
         record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
@@ -137,11 +155,10 @@ class DeploymentChange:
         for finding in self._open_findings:
             path = finding.path
             captured = get_element(resource_type, self._new.observed, path)
-            if (
-                captured is ABSENT
-                or get_element(resource_type, observed, path) != captured
-                or overlaps(path, skipped)
-            ):
+            if captured is ABSENT:
+                continue
+            is_already_corrected = get_element(resource_type, observed, path) != captured
+            if is_already_corrected or overlaps(path, skipped):
                 continue
 
             if not self._is_declared(path):
@@ -153,7 +170,7 @@ class DeploymentChange:
                     earlier = declared
                 value = restore_open_elements(finding, captured, earlier, encoder)
             else:
-                continue
+                continue  # The scan checks cdkd's capture of a declared value against the template.
             if value != captured:
                 observed = replace_element(resource_type, observed, path, value)
                 if has_elements(get_property(resource_type, path[:-1])):
@@ -173,11 +190,17 @@ class DeploymentChange:
         return get_element(self._record.resource_type, self._record.properties, path) is not ABSENT
 
     def _is_reset(self, path: Path) -> bool:
+        """Return whether a changed declaration explains a new value at a path.
+
+        For an open finding, a change elsewhere in its property is not enough. The template must declare the
+        path itself, or the deploy must have rewritten the whole property.
+        """
         if path[0] not in self._reset:
             return False
         return path[0] in self._rewritten or self._is_declared(path) or not self._is_open(path)
 
     def _is_part_unchanged(self, path: Path) -> bool:
+        """Return whether a path is in a reset property, but in none of the parts that changed."""
         prefixes = (digest_value(path[: depth + 1]) for depth in range(len(path)))
         return path[0] in self._partly_reset and self._changed_parts.isdisjoint(prefixes)
 
@@ -190,8 +213,9 @@ class DeploymentChange:
         if captured is ABSENT or not self._is_part_unchanged(path):
             return captured
         if digest_value(path) not in self._new.parts:
-            return earlier
+            return earlier  # The path is inside an unchanged part.
 
+        # The path has parts of its own. In a keyed list, restore each element whose declaration is the same.
         before = index_entries(earlier)
         after = index_entries(captured)
         if not (isinstance(captured, list) and after):
@@ -210,7 +234,8 @@ class DeploymentChange:
         if self._old.captured_by == self._new.captured_by:
             return paths
 
-        # Some properties are read in another format, or with other fields, once cdkd has captured them.
+        # One capture is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
+        # the paths that both read alike, and those of open findings.
         props = select_reader(self._record).properties
         converted = {name for name, prop in props.items() if prop.convert_uncaptured}
         comparable = []
@@ -222,7 +247,10 @@ class DeploymentChange:
         return comparable
 
     def _list_removed(self) -> list[Path]:
-        """List the declared values that cdkd's capture has lost. They would look like ones it never has."""
+        """List the declared values that cdkd's new capture lacks, if they were captured or reported before.
+
+        Someone may have removed them. The new capture alone would suggest that AWS never returns them.
+        """
         if self._old.captured_by != "cdkd":
             return []
         record = self._record
@@ -247,7 +275,7 @@ class DeploymentChange:
         earlier = capture
         for path, value in values.items():
             earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
-        # See `CaptureComparison.iter_changes`.
+        # None tells the comparison that a property was unset, so it does not guess whether it is a default.
         earlier = {**dict.fromkeys(capture), **earlier}
         record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
         result = compare(record, earlier, capture, context)
@@ -255,16 +283,18 @@ class DeploymentChange:
         return {path: value for path, value in values.items() if overlaps(path, differing)}
 
     def _get_earlier_value(self, path: Path) -> Any:
+        """Return the value that was expected before the deploy: the old capture's, or else the template's."""
         value = get_value(self._old.observed, path)
         if value in (ABSENT, MASK):
             value = self._encoder.encode_value(path, get_value(self._record.properties, path))
         if value is ABSENT or not value:
             return value
-        is_shared = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
-        if not is_shared or self._is_captured_by_scanner(path) or self._is_open(path):
+        is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
+        if not is_set_by_other_resources or self._is_captured_by_scanner(path) or self._is_open(path):
             return value
 
-        # The deploy may have changed or deleted the resource that attached the earlier value.
+        # The deploy may have changed or deleted the resource that attached the earlier value, so expect
+        # only what is still there.
         captured = get_value(self._new.observed, path)
         if isinstance(value, list) and isinstance(captured, list):
             return [item for item in value if item in captured]

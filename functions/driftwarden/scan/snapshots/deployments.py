@@ -1,6 +1,10 @@
 """Summarizes what a deploy left: which physical resource, with which declaration and which capture.
 
 `deployment_change.py` compares two such summaries.
+
+A capture is the record of a resource's live values after a deploy. cdkd keeps one in its state
+(`record.observed`), and the scanner captures what that lacks. A summary has the undeclared values of both,
+but only digests (short hashes) of the declared ones.
 """
 
 from __future__ import annotations
@@ -41,6 +45,7 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
         for path, content in _iter_parts(root.get_child(name), mask_declaration(record, name)):
             parts[digest_value(path)] = digest_value(content)
 
+    # AWS returns some declared properties under a second name, which must not count as undeclared.
     aliases = {alias for name in declarations for alias in get_aliases(record.resource_type, name)}
     other_spellings = aliases - declarations.keys()
     captured = {name: value for name, value in (record.observed or {}).items() if name not in other_spellings}
@@ -68,9 +73,13 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
 
 
 def identify_resource(record: ResourceState, origin: StateOrigin) -> str:
-    """Return a digest that changes if the resource is replaced or its stack is created again."""
+    """Return a digest that changes if the resource is replaced or its stack is created again.
+
+    Only a CloudFormation stack has an ARN. cdkd can replace a resource under the same id, so its digest also
+    covers the properties that force a replacement.
+    """
     if origin.stack_arn:
-        # A replacement always has a new id, and a property can be unknown for a single scan.
+        # A replacement always has a new id. Leave out the properties, which can be unknown for a single scan.
         return digest_value([record.resource_type, record.source_id, origin.stack_arn])
     create_only = get_type_rules(record.resource_type).schema.create_only
     immutable = {
@@ -116,7 +125,7 @@ def replace_captured(observed: Properties | None, path: Path, value: Any, encode
     """Return a capture with another value or list element at `path`."""
     declared = get_value(encoder.record.properties, path[:-1])
     if isinstance(declared, list):
-        # A capture omits a list that equals the template.
+        # A capture omits a list that equals the template, so add the list before replacing its element.
         declared_list = encoder.encode(replace_value({}, path[:-1], declared))
         observed = merge_values(declared_list, observed or {})
     return replace_element(encoder.record.resource_type, observed, path, value)
@@ -128,6 +137,10 @@ def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[Path, An
     A part is what a deploy can change independently: a map entry, a keyed list element, or the plain fields
     of one object. Those fields form one part because services derive defaults from neighbouring fields, such
     as a log level from the log format.
+
+    For example, `Environment: {Variables: {A: "1"}}` yields `Environment` with `{Variables: None}`,
+    `Environment.Variables` with None, and `Environment.Variables.A` with "1". None stands for content that is
+    in other parts.
     """
     entries = index_entries(declared)
     if not entries:

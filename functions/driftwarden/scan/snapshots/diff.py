@@ -1,4 +1,15 @@
-"""Compares a resource with its snapshot from earlier scans. The package's docstring lists the steps."""
+"""Compares a resource with its snapshot from earlier scans, and builds the next snapshot.
+
+The results that come in were already compared with the template. This adds the changes that only an earlier
+read can show, such as an edit of a timeout that the template omits.
+
+Terms:
+    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
+    absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
+    hidden value: A declared value that we cannot resolve, such as a NoEcho parameter. Its hash is compared.
+    side effect: An undeclared value that a deploy changed. It is suppressed at first, and enters the capture
+        once CloudTrail confirms that nobody else wrote.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +35,8 @@ from driftwarden.scan.resource.result import ResourceScanResult, describe_intern
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.absorbed import mark_absorbed, restore_absorbed
 from driftwarden.scan.snapshots.acceptances import iter_ended, list_acceptances
-from driftwarden.scan.snapshots.capture import CaptureComparison, read_capture
+from driftwarden.scan.snapshots.capture import read_capture
+from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
 from driftwarden.scan.snapshots.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.deployments import (
@@ -80,8 +92,8 @@ class SnapshotDiffer:
         watched = set()
         for result, new in diffs:
             old = stored.get(result.record.logical_id)
-            lasting = new if self.is_scanner else old
-            if self._watches_code(result, lasting):
+            seen_by_next_scan = new if self.is_scanner else old
+            if self._watches_code(result, seen_by_next_scan):
                 watched.add(result.record.logical_id)
         checks = {name: snapshot.code for name, snapshot in stored.items()}
         verified = verify_code(self.scanner, [result for result, _ in diffs], checks, watched)
@@ -149,24 +161,24 @@ class SnapshotDiffer:
 
         # 1. Decide which values to expect.
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
-        edited = self.findings.list_live_paths(result)
+        open_paths = self.findings.list_live_paths(result)
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
-        trusted = restore_absorbed(deployment, absorbed, result, encoder)
-        snapshot, trusted = follow_stack_tags(snapshot, trusted, result.live or {})
-        expected = replace(trusted, schema_date=deployment.schema_date)
+        corrected = restore_absorbed(deployment, absorbed, result, encoder)
+        snapshot, corrected = follow_stack_tags(snapshot, corrected, result.live or {})
+        expected = replace(corrected, schema_date=deployment.schema_date)
 
         # 2. Scan the resource again if the first scan expected other values, or may be outdated.
         captured = deployment.observed or {}
         capture = CaptureComparison(captured, expected, result, encoder, self.scanner.context)
-        if self._needs_rescan(result, deployment, capture) or trusted != record:
+        if self._needs_rescan(result, deployment, capture) or corrected != record:
             result = self.scanner.scan_resource(expected)
             if result.live is None:
                 return result, stored
             capture = CaptureComparison(captured, expected, result, encoder, self.scanner.context)
 
         # 3. Compare with the stored hashes and the capture.
-        tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner, edited)
+        tracker = UnresolvedValueTracker(snapshot.unresolved, encoder, self.now, self.scanner, open_paths)
         result = self._compare_hidden_values(result, tracker)
         result = self._add_changes(result, capture.iter_changes(), snapshot, deployment, encoder)
         result, policies = check_hidden_policies(result, snapshot.foreign_policies, encoder, self.scanner)
@@ -207,7 +219,7 @@ class SnapshotDiffer:
             has_acceptance = any(item.id not in deployment.ended_acceptances for item in acceptances)
             if has_acceptance or any(capture.iter_changes()):
                 return True
-        # A field can differ only because AWS added it after the capture.
+        # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
         has_older_schema = deployment.schema_date < get_schema_date()
         return has_older_schema and any(item.source is Source.CAPTURE for item in result.differences)
 
@@ -239,6 +251,7 @@ class SnapshotDiffer:
         stored = snapshot.side_effects
         open_paths = self._list_open_paths(result)
         changes = [item for item in result.differences if item in result.snapshot_changes]
+        # Side effects are stored with their paths, so one with a secret in its path stays drift.
         changes = [item for item in changes if result.mask_path(item) == item.path]
         known = []
         new = []
@@ -284,7 +297,11 @@ class SnapshotDiffer:
         return [finding.path for finding in self.findings.list_open(result.record.logical_id)]
 
     def _diff_unread(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
-        """Trust "not found" for an id of uncertain form, if an earlier scan read the resource by that id."""
+        """Handle a resource that was not read. It keeps its snapshot unless it is certainly deleted.
+
+        "Not found" is inconclusive if we may have the wrong form of the id. If an earlier scan read the
+        resource by that id, the form is right, so scan it again as verified.
+        """
         record = result.record
         outcome = result.resource.outcome
         if record.is_located_by_output:
@@ -313,6 +330,7 @@ class SnapshotDiffer:
             if stored.side_effects:
                 changed += [change.path for change in stored.side_effects.changes]
             old = update_read_formats(old, changed, encoder.encode(read_capture(result, record)), record)
+        # The ETag identifies the stack's state, so an equal one means that nothing was deployed.
         if old.state_etag == origin.etag:
             return stored, old
 

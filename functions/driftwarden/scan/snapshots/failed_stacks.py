@@ -3,6 +3,13 @@
 Suppose that an update raises a queue's timeout from 45 to 90, and fails before it reaches the queue. The
 template says 90, but the queue's last event and the snapshot show that 45 is no edit, and that 60 is one.
 Without either of them, a difference is a gap unless it is critical.
+
+Terms:
+    gap: A value that is reported as not compared, instead of as drift.
+    version: The properties that the stack's events record: as last deployed, or as a failed write tried.
+    reached: The operation updated the resource, or tried to.
+    uncertain: The resource may have been deployed with other properties than the template's.
+    undeleted, uncreated: The operation failed to delete the resource, or to create it.
 """
 
 from __future__ import annotations
@@ -110,6 +117,12 @@ class _OriginFinder:
     open_paths: Sequence[Path]
 
     def find_origin(self, item: Difference) -> _Origin:
+        """Return where a live value comes from.
+
+        Evidence that CloudFormation left it takes precedence over evidence of an edit. With neither, an open
+        or critical finding still counts as an edit, so that a failed stack cannot hide it.
+        """
+        # Earlier steps have decided about these, and EDIT leaves them as they are.
         if item.suppression or item.is_unverified:
             return _Origin.EDIT
         if not item.path:
@@ -129,7 +142,8 @@ class _OriginFinder:
     def _find_origin_of_deletion(self, deletion: Difference) -> _Origin:
         if self._name in self.operation.undeleted | self.operation.uncreated:
             return _Origin.CLOUDFORMATION
-        # Some resources are located by their properties, such as a policy by its name.
+        # Some resources are located by their properties, such as a policy by its name. One that is intact
+        # under the properties of a recorded version was not deleted.
         for rescan in self._rescans:
             if rescan.live is not None and all(item.suppression for item in rescan.differences):
                 return _Origin.CLOUDFORMATION
@@ -161,7 +175,10 @@ class _OriginFinder:
         return {name: digest_declaration(record, (name,)) for name in record.properties}
 
     def _was_detached(self, item: Difference) -> bool:
-        """A deletion can fail halfway. For example, IAM deletes a role only after its policies are gone."""
+        """Return whether a deletion that failed halfway removed the value.
+
+        For example, IAM deletes a role only after its policies are gone.
+        """
         rules = get_property(self.result.record.resource_type, item.path).rules
         if self._name not in self.operation.undeleted or not is_within(item.path, rules.detachable):
             return False
@@ -175,6 +192,7 @@ class _OriginFinder:
         return DifferenceRater(self.scanner).is_critical(self.result, item)
 
     def _is_certain_edit(self, item: Difference) -> bool:
+        """Return whether the template, the snapshot or the events rule out the operation as the cause."""
         if self._name not in self.operation.uncertain or self._has_changed_since_snapshot(item):
             return True
         if get_property(self.result.record.resource_type, item.path[:1]).is_resource_tags:
@@ -196,6 +214,8 @@ class _OriginFinder:
         if self._name in self.operation.reached:
             # A changed declaration shows that the template is the one which the update applied.
             return record.is_deployed.is_yes and now != before
+        # The operation did not touch the resource, so it is enough to know the earlier value: from the
+        # snapshot, or from a declaration that did not change.
         name = str(item.path[0])
         if item.source is Source.SNAPSHOT or has_digest(self.snapshot, name):
             return True
@@ -228,11 +248,12 @@ class _OriginFinder:
         if item.unhashed or is_hidden or any(gap.hides(item.path) for gap in rescan.resource.gaps):
             return False
         record = rescan.record
+        # A rescan does not use the snapshot, so it compared this value only if the version declares it.
         if item.source is Source.SNAPSHOT:
             declared = get_element(record.resource_type, self.result.record.properties, item.path)
             recorded = get_element(record.resource_type, record.properties, item.path)
             return declared is ABSENT and recorded is not ABSENT
-        # A version that omits a setting matches most of its values.
+        # A version that omits a setting matches most of its values, so the snapshot can overrule that match.
         is_omitted = item.kind is Kind.MODIFIED and item.path[0] not in record.properties
         return not (is_omitted and self._has_changed_since_snapshot(item))
 

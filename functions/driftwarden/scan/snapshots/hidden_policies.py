@@ -1,7 +1,16 @@
-"""Follows the policies that another stack declares with a secret or unknown part.
+"""Watches the policies that another stack attaches, if their template has a secret or unknown part.
 
-The comparison has checked their known parts. The others are expected as first read after that stack's
-deployment, unless they hold a wildcard, the policy is already a finding, or it changed and is critical.
+Suppose that another stack gives our role a policy whose `Resource` is a NoEcho parameter. The comparison has
+checked the known parts, but reports the policy because it cannot check that one. We store a hash of the live
+policy, and suppress the difference if one of these holds:
+
+- This is the first read of the policy.
+- The policy still has the stored hash.
+- The other stack was deployed since the last scan, and the policy is neither critical nor already a finding.
+
+A policy with more wildcards than its template is never suppressed.
+
+A revision identifies one deploy of the other stack. A stored entry without one marks a finding.
 """
 
 from __future__ import annotations
@@ -59,7 +68,7 @@ def check_hidden_policies(
             earlier = old or ForeignPolicySnapshot()
             entries[key] = ForeignPolicySnapshot(expected=earlier.expected)
         elif old:
-            entries[key] = old
+            entries[key] = old  # Decide after the other stack's deploy.
     return replace(result, differences=tuple(differences)), entries
 
 
@@ -77,6 +86,7 @@ def _build_trusted_entry(
     live_hash = encoder.hash(_list_statements(item.live), is_secret=True)
     if not live_hash:
         return None
+    # An unfinished deploy explains no change yet, so keep the last revision.
     if old and old.revision and revision == _DEPLOYING:
         revision = old.revision
 
@@ -90,7 +100,11 @@ def _build_trusted_entry(
 
 
 def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
-    """Return the revision of the stack that declares the policy's known parts and wildcards, or ""."""
+    """Return the revision of the stack that declares the policy's known parts and all of its wildcards.
+
+    Returns:
+        `_DEPLOYING` if that stack has no revision at the moment, and "" if there is no such stack.
+    """
     if item.is_foreign != HIDDEN_DECLARATION:
         return ""
     for other in find_foreign_attachments(result.record, str(item.path[0]), context.other_stacks):

@@ -84,7 +84,7 @@ class SnapshotReader:
         known = history.list_live_findings()
 
         if snapshot is None:
-            results = OpenFindingChecker(scanner, known, hasher, "").check_all(results)
+            results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)
             problem = "is malformed"
             if body is None:
                 problem = "does not exist, or you may not read it"

@@ -2,6 +2,8 @@
 
 Suppose that someone edits a timeout, and the next deploy removes the timeout from the template. If AWS keeps
 the edited value, the new capture has it. The finding's digests identify it there, so it is not expected.
+
+A capture is the record of the live values after a deploy. Later scans expect its values.
 """
 
 from __future__ import annotations
@@ -36,7 +38,16 @@ def record_open_finding(path: Path, difference: Difference, encoder: ValueEncode
 
 
 def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEncoder) -> Any:
-    """Return the value to expect at an undeclared path: `captured`, without what the finding reported."""
+    """Return the value to expect at an undeclared path: `captured`, without what the finding reported.
+
+    A list loses the reported elements. Any other reported value is replaced by the first of these that
+    applies:
+
+    1. The property's default.
+    2. ABSENT, for a map entry, a list element or an object, because those can be removed.
+    3. The value itself, if it is empty or false.
+    4. The value that the finding expected, or ABSENT if that was not stored.
+    """
     path = finding.path
     if isinstance(captured, list):
         return [item for item in captured if encoder.digest(path, [item]) not in finding.digests]
@@ -59,7 +70,11 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
 
 
 def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, encoder: ValueEncoder) -> Any:
-    """Return the value to expect for a declared list or element, if `captured` has the reported edit."""
+    """Return the value to expect for a declared list or element: `captured`, with the reported edit undone.
+
+    An edited element becomes `earlier`, its value before the deploy. An edited list loses the reported
+    elements and regains the earlier ones.
+    """
     if not isinstance(captured, list):
         if encoder.digest(finding.path, captured) in finding.digests:
             return earlier

@@ -1,4 +1,10 @@
-"""Keeps keyed hashes of a stack's secrets, so that they stay masked when they move or are replaced."""
+"""Keeps keyed hashes of a stack's secrets, so that they stay masked when they move or are replaced.
+
+For example, a password is rotated and someone pastes the old one into a description. Only its stored hash
+still identifies it. Each hash comes with the secret's length, so without the key we mask by length instead.
+
+A stack's relatives are the other stacks in its tree of nested stacks. They can pass secrets to each other.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +61,7 @@ class SecretHashes:
                 self._unchecked_lengths = set()
 
         state = self._scanner.state
+        # `sources` records what the redactor has loaded, so that each tree of stacks is read only once.
         source = ("hashes", state.ref.root)
         if source in self._redactor.sources:
             return
@@ -99,6 +106,7 @@ class SecretHashes:
         for result in results:
             for value in result.secret_values:
                 parts.update(split_secret(value, ""))
+        # Hash only the parts that the redactor masks completely.
         secrets = [part for part in parts - {MASK} if self._redactor.redact(part) == MASKED_VALUE]
 
         entries = tuple(stored)

@@ -2,6 +2,9 @@
 
 AWS derives some undeclared values from declared ones, such as a Glue job's `MaxCapacity` from its number of
 workers. A change to one is a side effect if it first appears across a deployment and nobody else wrote.
+
+The change happened between `since`, the last scan without it, and `seen_at`, the first scan with it. We
+search that window for other writers. CloudTrail delivers events late, so a later scan checks its end again.
 """
 
 from __future__ import annotations
@@ -124,25 +127,35 @@ class SideEffectChecker:
         return build_resource_index(self._state, account=self._account, scanner="")
 
     def _is_eligible(self, resource: ResourceState, change: Difference) -> bool:
-        """Exclude code, values that cannot be rated, and unsafe values."""
+        """Return whether a change is harmless enough to count as a side effect.
+
+        Code, hashed values, critical changes and weakened protections always count as drift.
+        """
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False
         undo = replace(change, expected=change.live, live=change.expected)
         level = self._classifier.classify(change, resource.resource_type, resource.properties).level
         opposite = self._classifier.classify(undo, resource.resource_type, resource.properties).level
-        # Replacing a parameter group is high in both directions. Turning a protection back on is low.
+        # A protection was weakened if the change is high and undoing it is low. Replacing a parameter group,
+        # for example, is high in both directions.
         is_weaker = level is SeverityLevel.HIGH and opposite is SeverityLevel.LOW
         return not (is_weaker or level is SeverityLevel.CRITICAL)
 
     def _has_other_writer(
         self, resource: ResourceState, changes: Sequence[Difference], effects: SideEffects, window: Window
     ) -> bool:
-        """Return whether a write that is no part of the deploys may have made one of the changes."""
+        """Return whether a write that is no part of the deploys may have made one of the changes.
+
+        A write inside the window counts if it names the resource, one of the new ids, or no resource at all.
+        A write shortly before it may have taken effect late. That counts only if it names both the resource
+        and a changed property, and is not CloudFormation's.
+        """
         records = self._list_writes(resource.resource_type, window)
         own = [entry for entry in self._index.resources if entry.logical_id == resource.logical_id]
         callers = self._list_callers(effects)
         properties = {str(c.path[0]).lower() for c in changes}
-        # A request can name only a part, as when an instance gets a group through its network interface.
+        # An instance can get a security group through a request that names only its network interface. So
+        # also look for the generated ids in the new values, such as `sg-0a1b2c3d`.
         live_texts = iter_strings([change.live for change in changes])
         new_ids = {text for text in live_texts if classify_id(text) == "hex"}
 
@@ -190,10 +203,10 @@ def _get_window(operation: StackOperation) -> Window:
 
 
 def _is_part_of(record: Record, operation: StackOperation, callers: set[str]) -> bool:
-    """Other stacks also write through CloudFormation, but at another time or as another principal.
+    """Return whether CloudFormation made a write during this operation, and as its principal.
 
-    CloudFormation uses the stack's service role, or else the caller's credentials (CloudFormation User
-    Guide, "CloudFormation service role").
+    That is the stack's service role, or else the caller (CloudFormation User Guide, "CloudFormation service
+    role"). If no caller is known, any counts. Other stacks write at another time or as another principal.
     """
     start, end = _get_window(operation)
     if not (is_invoked_by(record, "cloudformation") and start <= str(record.get("eventTime")) <= end):

@@ -55,9 +55,12 @@ log = logging.getLogger(__name__)
 class SnapshotStore:
     """Loads, compares and saves the snapshot during one scan of a stack.
 
+    Call `compare`, then `report_integrity`, which copies a corrupt snapshot, and then `save`.
+
     `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
 
     Attributes:
+        problem: Why `compare` could not use the snapshot, or "".
         unsaved: The open findings that the previous scan could not save in the history.
         ends: How findings of the history ended, by key. Set by `compare`.
         history: The history that `compare` read, or an empty one.
@@ -69,12 +72,12 @@ class SnapshotStore:
         self._kms_key = key
         self._etag: str | None = None
         self._primary: StackSnapshot | None = None
-        self._before: StackSnapshot | None = None  # The primary object, or else its backup.
-        self._after: StackSnapshot | None = None  # What `save` writes.
+        self._loaded: StackSnapshot | None = None  # The primary object, or else its backup.
+        self._to_save: StackSnapshot | None = None  # None if nothing may be written.
         self._invalid: dict[str, InvalidObjectError] = {}
         self._has_backup = False
-        self._is_complete = False
-        self._data_key = ""
+        self._has_read_history = False
+        self._new_encrypted_key = ""
         self.problem = ""
         self.unsaved: Sequence[TrackedFinding] = ()
         self.ends: Mapping[str, FindingEnd] = {}
@@ -102,11 +105,12 @@ class SnapshotStore:
         hash_if_possible = create_hasher(lambda: self._optional_key)
         try:
             self._load()
-            hashes.load(self._before, lambda: self._key)
-            if self._before is None:
-                read_relatives(scanner)  # They may have no snapshot either.
-            stored = follow_resources(self._before_or_empty.resources, state)
-            snapshot_id = self._before_or_empty.id or uuid4().hex
+            hashes.load(self._loaded, lambda: self._key)
+            if self._loaded is None:
+                # Its parent and nested stacks may have no stored hashes either, so read their secrets.
+                read_relatives(scanner)
+            stored = follow_resources(self._loaded_or_empty.resources, state)
+            snapshot_id = self._loaded_or_empty.id or uuid4().hex
             checker = OpenFindingChecker(scanner, known, hash_if_possible, snapshot_id)
             differ = SnapshotDiffer(
                 scanner=scanner,
@@ -118,10 +122,10 @@ class SnapshotStore:
                 is_scanner=True,
             )
             diffs = differ.diff_all(results, stored)
-            secrets = hashes.update(self._before_or_empty.secrets, results, lambda: self._key)
+            secrets = hashes.update(self._loaded_or_empty.secrets, results, lambda: self._key)
         except PublishError as error:
             self.problem = f"undeclared values were not compared with the snapshot: {error}"
-            checker = OpenFindingChecker(scanner, known, hash_if_possible, None)
+            checker = OpenFindingChecker(scanner, known, hash_if_possible, snapshot_id=None)
             results = [self._drop_ended(state, result, known) for result in results]
             results = checker.check_all(results)
             self.ends = checker.ends
@@ -137,21 +141,21 @@ class SnapshotStore:
             may_exist = name in state.records or bool(state.unreadable)
             if snapshot and may_exist:
                 resources[name] = snapshot
-        self._after = StackSnapshot(
+        self._to_save = StackSnapshot(
             id=snapshot_id,
             stack=state.ref.name,
             region=state.ref.region,
-            encrypted_key=self._data_key or self._before_or_empty.encrypted_key,
+            encrypted_key=self._new_encrypted_key or self._loaded_or_empty.encrypted_key,
             secrets=secrets,
             resources=resources,
-        ).keep_unknown_fields(self._before)
-        # Without the history, a new capture may have absorbed an open finding.
-        self._is_complete = history is not None
+        ).keep_unknown_fields(self._loaded)
+        # Without the history, the snapshot may expect the value of an open finding, so `save` skips it.
+        self._has_read_history = history is not None
         return compared
 
     @property
-    def _before_or_empty(self) -> StackSnapshot:
-        return self._before or StackSnapshot(stack="", region="", resources={})
+    def _loaded_or_empty(self) -> StackSnapshot:
+        return self._loaded or StackSnapshot(stack="", region="", resources={})
 
     def _drop_ended(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
@@ -159,7 +163,7 @@ class SnapshotStore:
         """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
         name = result.record.logical_id
         ended: set[str] = set()
-        old = self._before_or_empty.resources.get(name)
+        old = self._loaded_or_empty.resources.get(name)
         if old and old.deployment:
             ended.update(old.deployment.ended_acceptances)
 
@@ -178,8 +182,8 @@ class SnapshotStore:
         if self.problem:
             report = replace(report, snapshot_reset=True, warnings=(*report.warnings, self.problem))
         snapshot_id = ""
-        if self._after:
-            snapshot_id = self._after.id
+        if self._to_save:
+            snapshot_id = self._to_save.id
         report = replace(report, snapshot_id=snapshot_id)
         messages = [self._preserve(key, error) for key, error in self._invalid.items()]
         return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
@@ -189,9 +193,9 @@ class SnapshotStore:
             message = preserve_invalid(self.bucket, key, invalid, build_corrupt_prefix(self._stack)).message
         except PublishError as error:
             # Without a copy, the object must not be overwritten.
-            self._after = None
+            self._to_save = None
             return str(error)
-        if self._before is None:
+        if self._loaded is None:
             return f"{message} A new snapshot records the undeclared values as they are now."
         if self._primary:
             return message
@@ -205,12 +209,12 @@ class SnapshotStore:
         Raises:
             PublishError: An S3 request failed.
         """
-        if self._after is None or (self._after == self._primary and self._has_backup):
+        if self._to_save is None or (self._to_save == self._primary and self._has_backup):
             return
-        if not self._is_complete or (is_partial and self._before is None):
+        if not self._has_read_history or (is_partial and self._loaded is None):
             return
         # The backup is written first, so that it is never older than the snapshot.
-        body = self._after.to_json_bytes()
+        body = self._to_save.to_json_bytes()
         self.bucket.put(build_snapshot_backup_key(self._stack), body)
         put_if_unchanged(self.bucket, build_snapshot_key(self._stack), body, self._etag)
 
@@ -232,7 +236,7 @@ class SnapshotStore:
         backup = self._primary
         if self._primary is None or backup_body != body:
             backup = self._parse(backup_key, backup_body)
-        self._before = self._primary or backup
+        self._loaded = self._primary or backup
         self._has_backup = backup is not None
 
     def _parse(self, key: str, body: bytes | None) -> StackSnapshot | None:
@@ -257,7 +261,7 @@ class SnapshotStore:
     @cached_property
     def _key(self) -> bytes | None:
         """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
-        encrypted_key = self._before_or_empty.encrypted_key
+        encrypted_key = self._loaded_or_empty.encrypted_key
         if self._kms_key is None:
             if encrypted_key:
                 raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
@@ -278,5 +282,5 @@ class SnapshotStore:
             NumberOfBytes=_KEY_BYTES,
             EncryptionContext=build_encryption_context(self._stack),
         )
-        self._data_key = b64encode(response["CiphertextBlob"]).decode()
+        self._new_encrypted_key = b64encode(response["CiphertextBlob"]).decode()
         return bytes(response["Plaintext"])

@@ -47,6 +47,8 @@ class _HiddenValue(NamedTuple):
         change: Both values. The expected one contains UNKNOWN.
         matched: The live scalars in the fields that are unknown.
         parts: Those that no known element of the same list declares, such as another policy statement.
+
+    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `matched` is both and `parts` is "b".
     """
 
     change: Difference
@@ -57,7 +59,7 @@ class _HiddenValue(NamedTuple):
 class UnresolvedValueTracker:
     """Compares one resource with the `stored` hashes. `now` is ISO 8601, UTC.
 
-    No value is adopted at the `edited` paths, where a finding stays open.
+    No value is adopted at the `open_paths`, where a finding stays open.
 
     Attributes:
         entries: The hashes to store after `compare`, by the digest of their path.
@@ -70,11 +72,12 @@ class UnresolvedValueTracker:
         encoder: ValueEncoder,
         now: str,
         scanner: ResourceScanner,
-        edited: Sequence[Path],
+        open_paths: Sequence[Path],
     ) -> None:
-        self._edited = edited
+        self._open_paths = open_paths
         self.entries: dict[str, UnresolvedSnapshot] = {}
         self.hashed_paths: list[Path] = []
+        # Whether a hash will show a later edit. Unlike `hashed_paths`, this includes first hashes.
         self._is_watched: dict[Path, bool] = {}
         self._stored = stored
         self._encoder = encoder
@@ -96,12 +99,16 @@ class UnresolvedValueTracker:
         found = [item for item in differences if not is_in_document(item.path)]
         for target in result.copies:
             tracker = UnresolvedValueTracker(
-                self.entries, self._encoder, self._now, self._scanner, self._edited
+                self.entries, self._encoder, self._now, self._scanner, self._open_paths
             )
             found += assign_target(tracker.compare(isolate_copy(result, target)), target)
         return found
 
     def _compare_values(self, result: ResourceScanResult) -> list[Difference]:
+        """Compare each hidden value with its hash, and fill `entries`.
+
+        A path that the scan already reports only keeps its hash, so that the edit is not reported twice.
+        """
         unknown = self._index_unresolved(result, self._encoder.baseline.values)
         tracked = self._index_tracked(result, unknown)
         reported = [item.path for item in result.differences]
@@ -120,7 +127,7 @@ class UnresolvedValueTracker:
                     self._keep(self._stored.keys() & {key, *unclaimed})
                     self.hashed_paths.append(path)
             elif _has_live_value(value) or (old and _is_removed(value, result)):
-                if old and self._is_replaced(old, value, result, is_known=not overlaps(path, unknown)):
+                if old and self._should_adopt(old, value, result, is_known=not overlaps(path, unknown)):
                     old = None
                 if difference := self._track(key, old, value):
                     found.append(difference)
@@ -128,10 +135,14 @@ class UnresolvedValueTracker:
         return found
 
     def excuse_unavailable(self, resource: ResourceResult) -> ResourceResult:
-        """Return the result in which a denied or deleted reference is no fixable gap if it has a hash."""
+        """Return the result in which a denied or deleted reference does not make the scan incomplete.
+
+        Such a value is a gap: it was not compared with the template. If hashes watch all of it, edits are
+        still noticed, so the gap is no longer marked as `fixable`.
+        """
 
         def is_watched(path: Path) -> bool:
-            # A gap has list indexes where a hash has the keys of elements.
+            # A gap has list indexes where a hash has the keys of elements, so compare up to the first index.
             start = tuple(takewhile(lambda step: isinstance(step, str), path))
             flags = [flag for other, flag in self._is_watched.items() if overlaps(start, [other])]
             return bool(flags) and all(flags)
@@ -184,11 +195,11 @@ class UnresolvedValueTracker:
         return found
 
     def _keep(self, keys: set[str]) -> None:
-        """Keep hashes that were not compared. A deploy until now explains no value that comes later."""
+        """Keep uncompared hashes. Update their revision, so that a past deploy explains no later value."""
         update = {"revision": self._revision}
         self.entries |= {key: self._stored[key].model_copy(update=update) for key in sorted(keys)}
 
-    def _is_replaced(
+    def _should_adopt(
         self, old: UnresolvedSnapshot, value: _HiddenValue, result: ResourceScanResult, *, is_known: bool
     ) -> bool:
         """Return whether the live value takes the place of the expected one."""
@@ -197,18 +208,25 @@ class UnresolvedValueTracker:
             return False
         if is_known:  # It was compared with the template.
             return True
+        # An upgrade changed the format, so the hashes cannot be compared. Adopt unless it had drifted.
         if old.read_format != self._sum_read_formats(path) and old.expected == old.last_seen:
             return True
-        if self._matches(old.last_seen, value) or overlaps(path, self._edited):
+        # A value that was already reported stays an edit, even after a deploy.
+        if self._matches(old.last_seen, value) or overlaps(path, self._open_paths):
             return False
+        # cdkd's `deployed_at` changes with any deploy of the stack, but `revision` only with this resource.
         is_updated = old.deployed_at != self._deployed_at and old.revision != self._revision
         return is_updated and not DifferenceRater(self._scanner).is_critical(result, value.change)
 
     def _matches(self, stored: str, value: _HiddenValue) -> bool:
-        """A stored hash is of `parts`. A template can later declare one of those, so also try `matched`."""
+        """Return whether a stored hash is that of the live value.
+
+        It was computed from `parts`. A template can later declare one of those, so also try `matched`.
+        """
         return any(self._encoder.may_match(stored, texts) for texts in (value.parts, value.matched))
 
     def _sum_read_formats(self, path: Path) -> int:
+        """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
         return sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
 
     def _track(self, key: str, old: UnresolvedSnapshot | None, value: _HiddenValue) -> Difference | None:
@@ -224,7 +242,7 @@ class UnresolvedValueTracker:
         if (current := encoder.hash(value.parts, is_secret=is_secret)) is None:
             return None
         self._is_watched[path] = True
-        if not old and overlaps(path, self._edited):
+        if not old and overlaps(path, self._open_paths):
             return None  # The finding has a hash of the value.
 
         entry = UnresolvedSnapshot(

@@ -1,4 +1,8 @@
-"""The updates of a resource's snapshot that need no deploy. Each function returns a copy."""
+"""The updates of a resource's snapshot that need no deploy. Each function returns a copy.
+
+`deployment.observed` is the snapshot's capture: the undeclared values that later scans expect. A mask in it
+matches any value. The properties in `record.observed` were captured by cdkd, and the others by the scanner.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,11 @@ def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapsho
 def follow_stack_tags(
     snapshot: ResourceSnapshot, record: ResourceState, live: Properties
 ) -> tuple[ResourceSnapshot, ResourceState]:
-    """Record the live stack tags, and declare those that the resource lost although the stack has them."""
+    """Remember which stack tags the resource has had, and expect those that it lost.
+
+    CloudFormation does not copy a stack's tags to every resource, so a missing one is drift only if it was
+    there before. It is then added to the returned record's properties, where the comparison finds it.
+    """
     present = list_live_stack_tags(record, live)
     missing = set(snapshot.stack_tags) - present
     removed = sorted((name, key) for name, key in missing if key in record.stack_tags)
@@ -60,6 +68,8 @@ def update_read_formats(
 ) -> DeploymentSnapshot:
     """Capture the properties again that this release reads in another format than the snapshot has.
 
+    A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
+
     Args:
         deployment: The stored deployment.
         changed: The paths of known changes. They keep their stored values.
@@ -69,12 +79,14 @@ def update_read_formats(
     stored = deployment.observed or {}
     formats = get_read_formats(record)
     retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
+    # "*" is the format of all properties. It does not cover other values, such as `CodeSha256`.
     if "*" in retaken:
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
 
     new_values = {name: value for name, value in read.items() if name in retaken}
     kept_paths = [(name,) for name in stored if name not in retaken or name in (record.observed or ())]
     observed = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
+    # Restore these exactly, because the merge would adopt a field that an edit added.
     for path in (*deployment.absorbed_paths, *changed):
         observed = replace_value(observed, path, get_value(stored, path))
     return deployment.model_copy(update={"observed": observed, "read_formats": formats})

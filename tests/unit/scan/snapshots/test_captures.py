@@ -286,8 +286,8 @@ class TestStoredValues:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS), targets(JOBS | FILLED_IN))
         before = rule.snapshot
         for name in (
-            "snapshots.capture.find_differences",
-            "snapshots.capture.ResourceDiffer",
+            "snapshots.capture_comparison.find_differences",
+            "snapshots.capture_comparison.ResourceDiffer",
             "resource.hashing.mask_value",
         ):
             monkeypatch.setattr(f"driftwarden.scan.{name}", None)

@@ -2,6 +2,14 @@
 
 The comparison can stop reporting a live edit, for example when the template moves the expected value into a
 NoEcho parameter. Such a finding is added to the scan's differences again, so it still counts as drift.
+
+Terms:
+    expectation: Digests of where the expected value comes from. `before` is from the finding's last report
+        and `now` from this scan, so a difference between them shows a deploy.
+    confirmed: The finding needs proof to end. Most findings that only a running deploy showed do not.
+    capture: The undeclared values that were recorded after a deploy. It absorbs an edit if it records the
+        edited value as expected.
+    copy: A policy with several targets, such as roles, has one copy of its document on each.
 """
 
 from __future__ import annotations
@@ -33,7 +41,7 @@ from driftwarden.scan.snapshots.document import OpenFinding
 from driftwarden.scan.snapshots.open_findings.ends import (
     describe_end,
     end_unread,
-    find_exception,
+    end_without_value,
     is_reattached,
 )
 from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
@@ -88,7 +96,7 @@ class OpenFindingChecker:
         for finding in self._findings.get(logical_id, ()):
             seen = finding.evidence.observation
             if seen is None or seen.parts is None:
-                continue
+                continue  # Without digests of its value, it cannot be recognized in a capture.
             if finding.is_confirmed and not finding.closure.remains_live:
                 path = remove_target(parse_path(finding.path))
                 found.append(OpenFinding(path=path, digests=seen.parts, expected=seen.expected))
@@ -186,7 +194,7 @@ class OpenFindingChecker:
         now = self._expectations.build(result, parse_path(finding.path))
         before = finding.evidence.expectation or now
         suppressions = [item.suppression for item in reported if item.suppression]
-        if end := find_exception(finding, before, now):
+        if end := end_without_value(finding, before, now):
             return end
 
         # 4. A request failed, so the live value cannot be judged.
@@ -224,7 +232,10 @@ class OpenFindingChecker:
     ) -> FindingEnd | None:
         """Return the end of a finding whose expected value is unknown, or None if it stays open.
 
-        This is the rule of `scan/snapshots/unresolved.py`, for a value that has a finding instead of a hash.
+        It ends only if its live value has certainly changed, in one of two ways:
+
+        - The value is gone, or is the one that was expected when the finding was reported.
+        - A deploy can have written the new value, and that value is not critical.
         """
         if not live.is_changed:
             return None
@@ -252,7 +263,8 @@ class OpenFindingChecker:
         """Return the live value, or None if judging it needs a request that failed."""
         live = check_live_value(result, finding, self._hasher)
         if live.value is ABSENT and live.is_changed and may_be_omitted:
-            # A role's reader omits the inline policies that other resources of the stack declare.
+            # A role's reader omits the inline policies that other resources of the stack declare. So read
+            # again without those resources, to see whether the value is really gone.
             result = scan_without(self._scanner, result.record, lambda _: True)
             live = check_live_value(result, finding, self._hasher)
 

@@ -1,4 +1,15 @@
-"""Names how a finding ended, for example as resolved, declared or overwritten."""
+"""Names how a finding ended.
+
+Suppose that the template said 30, and someone set 60. The finding is:
+
+- RESOLVED if someone sets 30 again, or the finding no longer applies.
+- DECLARED if the value stays 60 and a template now says so.
+- OVERWRITTEN if a deploy replaces the 60.
+
+`before` and `now` have digests of the template, from the finding's last report and from this scan: `declared`
+for its path (empty if undeclared), `deployment` for its whole resource, and `attachments` for the resources
+that add to it. A finding without a path reports a deleted resource.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +38,7 @@ def end_unread(finding: TrackedFinding, outcome: Outcome) -> FindingEnd | None:
     return None
 
 
-def find_exception(finding: TrackedFinding, before: Expectation, now: Expectation) -> FindingEnd | None:
+def end_without_value(finding: TrackedFinding, before: Expectation, now: Expectation) -> FindingEnd | None:
     """Return the end of a finding that needs no look at its value. Ignore rules apply after this check."""
     if not finding.path:
         return FindingEnd(FindingState.RESOLVED)  # The deleted resource exists again.
@@ -47,7 +58,11 @@ def is_reattached(before: Expectation, now: Expectation, live: LiveValue) -> boo
 
 
 def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -> FindingEnd:
-    """Name the end of a finding whose live value is explained."""
+    """Name the end of a finding whose live value is no longer drift.
+
+    If the value stayed, the expectation must have changed. If the value changed, a deploy or a person did it.
+    For a masked value we may not know (`is_changed` is None), and a new declaration then counts as DECLARED.
+    """
     is_changed = case.live.is_changed
     owner = next((item.by for item in suppressions if item.kind is SuppressionKind.OTHER_STACK), "")
     if case.is_renumbered:
@@ -56,6 +71,7 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
     may_be_declared = case.is_redeclared and not is_changed
     if owner and (case.live.is_known_unchanged or may_be_declared):
         return FindingEnd(FindingState.DECLARED, f"{owner} declares the live value", remains_live=True)
+    # An unconfirmed finding was seen only during a deploy, so its value can be a step of that deploy.
     if not is_changed and (case.is_redeclared or not case.finding.is_confirmed):
         return FindingEnd(FindingState.DECLARED)
     if case.live.is_known_unchanged:

@@ -2,6 +2,9 @@
 
 The evidence also names the finding of the history that the difference continues, so that it keeps its age and
 does not alert again.
+
+Evidence has two sides. The expectation has digests of where the expected value came from. The observation has
+a keyed hash of the live value, which recognizes it even while it is masked.
 """
 
 from __future__ import annotations
@@ -88,7 +91,7 @@ class EvidenceBuilder:
         if seen.expected is not None:
             expected = seen.expected
         elif value is ABSENT:
-            expected = MASK
+            expected = MASK  # Something was removed, but we did not store what.
         else:
             expected = ABSENT
         is_child = finding.kind is Kind.ADDITION and value is not UNKNOWN
@@ -118,6 +121,12 @@ class EvidenceBuilder:
     def _build(
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> Evidence:
+        """Return the evidence for a difference, with the earlier finding that it continues.
+
+        That finding is searched by masked path, then by hash, then by unmasked path, and last among the
+        findings of the same list. `unclaimed` has the findings by path and by hash. A match by masked path
+        removes that entry, so that no second difference takes it.
+        """
         masked_path = result.mask_path(item)
         value = item.live
         if masked_path and item.kind is not Kind.ADDITION:
@@ -130,7 +139,8 @@ class EvidenceBuilder:
 
         # Several differences can have the same masked path. The first is the one without a number.
         if finding := unclaimed.pop(format_path(masked_path), None):
-            # A difference can be a part of the value, and that part can grow while the value stays the same.
+            # The hash is of the whole value. A difference that is only a part of it can grow while the hash
+            # stays the same, so it does not count as unchanged.
             is_unchanged = same_value is finding and (item.unhashed or item).live == value
             previous = _PreviousFinding(finding.key, is_unchanged, get_stored_hash(finding))
         elif same_value:  # The mask in its path has changed.
@@ -155,6 +165,7 @@ class EvidenceBuilder:
     def _observe(
         self, result: ResourceScanResult, item: Difference, masked_path: Path, value: Any
     ) -> Observation:
+        """Record a difference's live and expected value in forms that reveal no secret."""
         record = result.record
         references = self.expectations.select_references(record)
         seen = Observation(provisioned_by=record.provisioned_by, references=references)
@@ -167,6 +178,7 @@ class EvidenceBuilder:
         live_hash = hash_live_value(self.hasher, record, item.path, value)
         seen = replace(seen, hash=live_hash, expected_hash=expected_hash)
 
+        # The next deploy could record such an edit as expected. These digests let a scan recognize it then.
         may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
         if may_be_absorbed:
             summary = record_open_finding(masked_path, item, self._get_encoder(result))

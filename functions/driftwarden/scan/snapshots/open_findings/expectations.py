@@ -1,4 +1,12 @@
-"""Digests the sources of expected values, and finds the resource that a finding belongs to."""
+"""Records where a finding's expected value came from, so that a later scan can tell why it ended.
+
+An expectation is a set of digests (short hashes), one for each source of the expected value. A finding stores
+one. When its difference disappears, the scan builds another and compares the two. For example, a timeout was
+edited from 30 to 60. If all digests are the same, 30 is still expected, so the edit was undone. If `declared`
+differs, the template changed, and may now say 60.
+
+An attachment is another resource that adds to one of this resource's lists, as a policy does for a role.
+"""
 
 from __future__ import annotations
 
@@ -35,35 +43,46 @@ class ExpectationBuilder:
         self._expectations: dict[Expectation, Expectation] = {}
 
     def build(self, result: ResourceScanResult, path: Path) -> Expectation:
-        """Return the expectation at a redacted path of a scanned resource."""
+        """Return the expectation at a redacted path. The path is empty for a deleted resource."""
         record = self._records[result.record.logical_id]
         deployment, revision = self._digest_deployment(record)
         attachments = ""
         if path:
             attachments = self._digest_attachments(record, str(path[0]))
         expectation = Expectation(
-            resource=self._digest(record.physical_id),
+            # Is it still the same physical resource?
+            resource=self._digest_redacted(record.physical_id),
+            # Did a deploy change this value, the resource, or its attachments?
             declared=digest_declaration(record, path),
             deployment=deployment,
             revision=revision,
             attachments=attachments,
+            # Did cdkd record another live value after a deploy?
             captured=digest_declaration(replace(record, properties=record.observed or {}), path),
+            # Would an acceptance of the finding still apply?
             acceptance_scope=digest_scope(record, path),
+            # Was the snapshot taken anew, for the whole stack or for this resource?
             snapshot=self._snapshot_id,
             identity=identify_resource(record, self._scanner.state.origin),
+            # What could this scan compare?
             has_capture=record.observed is not None,
             has_hash=overlaps(path, result.resource.hashed_paths),
             ignores_undeclared=self._scanner.policy.undeclared == "ignore",
         )
-        # The children of a collection share one object.
+        # Many findings can have equal expectations, so share one object to save memory.
         return self._expectations.setdefault(expectation, expectation)
 
     def find_resource(self, finding: TrackedFinding) -> str | None:
-        """Return the logical id that a finding's physical resource has now, or None if the stack lacks it."""
+        """Return the logical id that a finding's physical resource has now, or None if the stack lacks it.
+
+        It is usually the finding's own logical id. After an import under another logical id, the digest of
+        the physical id finds the resource, provided that exactly one matches.
+        """
         own = self._records.get(finding.logical_id)
         digest = (finding.evidence.expectation or Expectation()).resource
-        # A physical id can be a secret in one scan and not in the next.
-        if own and digest in ("", self._digest(own.physical_id), digest_value(own.physical_id)):
+        # An id can be a secret in one scan and not in the next, so try both forms. A finding without a digest
+        # stays with its logical id.
+        if own and digest in ("", self._digest_redacted(own.physical_id), digest_value(own.physical_id)):
             return own.logical_id
         matches = self._by_physical_id.get((finding.type, digest), [])
         if len(matches) != 1:
@@ -71,7 +90,10 @@ class ExpectationBuilder:
         return matches[0].logical_id
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
-        """Return the `Observation.references` of a resource."""
+        """Return the redacted properties that only name resources of the stack, or None if there are none.
+
+        A finding stores them, because a read can need them: an inline policy is found through its `Roles`.
+        """
         found = {}
         for name, value in record.properties.items():
             items = list_or_empty(value) or [value]
@@ -80,20 +102,25 @@ class ExpectationBuilder:
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
     def _digest_deployment(self, record: ResourceState) -> tuple[str, str]:
+        """Return the digests of what a resource declares, and of the update that last deployed it."""
         if record.logical_id not in self._deployments:
             declared = {name: digest_declaration(record, (name,)) for name in record.properties}
-            deployment = digest_value([declared, self._digest(record.stack_tags)])
+            deployment = digest_value([declared, self._digest_redacted(record.stack_tags)])
             self._deployments[record.logical_id] = deployment, digest_revision(record)
         return self._deployments[record.logical_id]
 
     def _digest_attachments(self, record: ResourceState, name: str) -> str:
-        """Digest the resources in any stack that attach to a property or child collection of `record`."""
+        """Digest the attachments, from any stack, of the list or child collection `name`.
+
+        Returns:
+            "" if there are none. Nothing attaches to a property that is declared as a scalar or object.
+        """
         if not isinstance(record.properties.get(name, []), list):
             return ""
         key = (record.logical_id, name)
         if key not in self._attachments:
             if attached := self._find_attachments(record, name):
-                self._attachments[key] = self._digest(attached)
+                self._attachments[key] = self._digest_redacted(attached)
             else:
                 self._attachments[key] = ""
         return self._attachments[key]
@@ -115,17 +142,25 @@ class ExpectationBuilder:
 
     @cached_property
     def _by_physical_id(self) -> Mapping[tuple[str, str], list[ResourceState]]:
+        """The resources by type and by the digest of their unredacted physical id.
+
+        These digests stay in memory, so they need no redaction. Redaction leaves an id without a secret as it
+        is, so its stored digest matches. A finding that was stored with a masked id matches nothing here, and
+        does not follow its resource to another logical id.
+        """
         return group_by(self._records.values(), lambda r: (r.resource_type, digest_value(r.physical_id)))
 
     @cached_property
     def _referrers(self) -> Mapping[str, list[ResourceState]]:
+        """For each text, such as a role name, the resources that have it in a top-level property."""
         referrers = defaultdict(list)
         for record in self._records.values():
             for text in _iter_top_level_strings(record):
                 referrers[text].append(record)
         return referrers
 
-    def _digest(self, value: Any) -> str:
+    def _digest_redacted(self, value: Any) -> str:
+        """Digest a value for storage. Redact it first, or a secret could be guessed from the digest."""
         return digest_value(to_json_value(self._scanner.resolver.redactor.redact(value)))
 
 

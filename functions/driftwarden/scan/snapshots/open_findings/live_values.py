@@ -1,4 +1,10 @@
-"""Finds the live value at a finding's path, and tells whether it changed since the finding was reported."""
+"""Finds the live value at a finding's path, and tells whether it changed since the finding was reported.
+
+A finding stores two fingerprints of its value. The hash is of the real value, and needs the snapshot's key.
+The digest is of the value as a report shows it, so it says nothing about a masked one.
+
+A path can be masked too: `Tags.***` can stand for any tag, and only the hash tells which.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +55,10 @@ class LiveValue(NamedTuple):
 
 
 def hash_live_value(hasher: SecretHasher, record: ResourceState, path: Path, value: Any) -> str:
-    """Return the `Observation.hash` of a value. The id of the key shows when two hashes are comparable."""
+    """Return `{key id}:{hash}` for a value, or "" if the value is unknown or there is no key.
+
+    The key id is the hash of a fixed text. It shows whether two hashes were made with the same key.
+    """
     if contains_unknown(value):
         return ""
     key_id = hasher(b"key id")
@@ -83,6 +92,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
     result = result.select_copy(get_target(path))
     path = remove_target(path)
     stored = get_stored_hash(finding)
+    # Hash a dummy value, to see whether the stored hash was made with the current key.
     has_hash = is_comparable(stored, hash_live_value(hasher, result.record, (), ""))
 
     # 1. Read each value that the path can stand for.
@@ -102,7 +112,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
         return LiveValue(path, UNKNOWN, is_changed=None)
 
     # 3. Compare the digest of the value as a report shows it.
-    value = ABSENT
+    value = ABSENT  # For a masked path, no entry had the hash, so the reported one is gone.
     if not is_masked:
         (value,) = values
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
@@ -132,6 +142,7 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
         value = get_enclosing_value(resource_type, result.live, path)
         if value is not ABSENT:
             return value
+    # An `if_declared` property is read only while it is declared, so its absence proves nothing.
     if _is_unread(result, path) or get_property(resource_type, path).declaration.if_declared:
         return UNKNOWN
     return _read_child(result, path)

@@ -1,4 +1,14 @@
-"""Tells whether a comparison that reports no difference had a known value to compare with."""
+"""Tells whether a comparison that reports no difference had a known value to compare with.
+
+"No difference" does not always mean that an edit was undone. If the template now takes the value from a
+NoEcho parameter, any live value matches.
+
+Terms:
+    expectation: Digests of the sources of the expected value. Equal digests mean the same expected value.
+    capture: The live values that cdkd or the snapshot recorded after a deploy, with any edit that was live.
+    hidden: A declared value that is unknown or masked.
+    gap: A value that the scan could not compare.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +65,14 @@ class UnreportedFinding:
         """Return whether a known expected value, a default or a comparison rule explains the live value.
 
         An unknown value matches anything and a new capture matches itself, so neither explains anything.
+
+        The first case that applies decides:
+
+        1. A hash from the same snapshot as before was compared: yes.
+        2. The hash of the template's code is known: yes if the live code has it.
+        3. The declared value is hidden, or was not compared: no.
+        4. Otherwise yes, if the expected value is the same as before, or is declared, or is implied. An
+           undeclared value must not owe its match to another resource's hidden value.
         """
         path = self.live.path
         check = self.result.code_check
@@ -78,6 +96,7 @@ class UnreportedFinding:
     def _has_same_expectation(self) -> bool:
         """Return whether the comparison used the expected value against which it reported the finding."""
         fields = ["declared"]
+        # If the expected value can come from a capture, nothing may have renewed that capture either.
         if self.finding.evidence.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,):
             fields += ("snapshot", "deployment", "captured", "has_capture")
         return self._is_unchanged(*fields)
@@ -90,6 +109,7 @@ class UnreportedFinding:
         return all(getattr(self.before, name) == getattr(self.now, name) for name in ("identity", *fields))
 
     def _has_declared_value(self, declared: Any) -> bool:
+        """Return whether the template's value covers what the finding reported."""
         # A snapshot reports the undeclared fields of a declared list, which the template does not explain.
         is_partial = self.finding.evidence.from_snapshot and isinstance(declared, list | Mapping)
         return self.live.value is not ABSENT and (self.is_redeclared or not is_partial)
@@ -101,6 +121,7 @@ class UnreportedFinding:
         live = self.result.live
         props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
         if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
+            # The comparison found its owner, unless it merely matched cdkd's capture.
             return self.is_redeclared or not self._is_captured_by_cdkd
 
         neighbours = get_value(live, path[:-1])
