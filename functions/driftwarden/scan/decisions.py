@@ -1,6 +1,8 @@
 """Combine what the steps of a scan decided about one resource into one decision per path.
 
 A live value about which no step decided anything is "not checked".
+
+This is the output of `--why`. A decision has a verdict, and a `rule`: the sentence that gives its reason.
 """
 
 from __future__ import annotations
@@ -134,7 +136,12 @@ def _iter_unchecked(
 
 
 def _merge(decisions: Sequence[Decision]) -> list[Decision]:
-    """Keep the first rule per path. Nothing that contains an edited or unchecked value is accepted."""
+    """Return one decision per path, without those that mislead or add nothing.
+
+    1. Drop a decision that a value is fine if something in that value differs or was not checked.
+    2. Of several decisions at one path, keep the first, but prefer any other verdict to EQUAL.
+    3. Below a path that has a decision, drop those that are EQUAL or repeat its rule.
+    """
     doubtful: set[Path] = set()
     for item in decisions:
         if not item.verdict.is_accepted:

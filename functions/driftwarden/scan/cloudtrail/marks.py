@@ -1,7 +1,10 @@
-"""Marks: what a run keeps of the writes in event history, and which resources they apply to.
+"""Tells from CloudTrail event history which resources need to be read again.
 
-A write marks its service. The mark applies to a stack until a scan that started later has read the service.
-Routine EC2 traffic has narrower marks, because most stacks read something from EC2.
+A mark is a label that both writes and resources have, usually a service. For example, `SetQueueAttributes`
+sets the mark `sqs.amazonaws.com`, which every queue has. A resource is due if one of its marks was set since
+its last scan started.
+
+Most stacks read something from EC2, so routine EC2 traffic, such as starting an instance, has narrower marks.
 """
 
 import re
@@ -91,8 +94,8 @@ def list_record_marks(record: Mapping[str, Any]) -> set[str]:
     if not is_routine_ec2_call(record):
         return list_written_sources(record)
     marks = _list_id_marks(record.get("requestParameters"))
-    # A request can name only a part of an instance, such as its network interface, whose id no stack records.
-    # These AWS services change only their own parts.
+    # A request can name only a part of an instance, such as a network interface, whose id no stack records.
+    # So mark all instances, unless the caller is an AWS service that changes only its own.
     if not is_invoked_by(record, EC2_MANAGERS):
         marks.add(_ANY_INSTANCE)
     return marks

@@ -1,6 +1,9 @@
 """Rate and suppress differences by their real values, then redact them.
 
 This runs after all resources are read, because one resource can contain another's secret.
+
+A difference has the real values, and its finding is the redacted form. A gap is a value that was not
+compared. It is fixable if the user can do something about it, such as granting a permission.
 """
 
 from __future__ import annotations
@@ -116,6 +119,7 @@ class StackEvaluator:
     def _evaluate_gaps(self, result: ResourceScanResult) -> ResourceResult:
         """Apply the rules to what was not compared, and rate the worst change that it could hide."""
         resource = result.resource
+        # A fixable gap makes the whole resource "not compared", so that the scan does not look clean.
         if resource.cause in (None, NotComparedCause.UNRESOLVED_TOKEN) and is_incomplete(resource):
             reasons = [f"{format_path(gap.path)}: {gap.reason}" for gap in resource.gaps if gap.fixable]
             if resource.reason:
@@ -184,7 +188,7 @@ class StackEvaluator:
         record = result.record
         baseline = result.resolved_baseline
         severity = self._rater.rate(result, difference)
-        # An earlier version of a rotated secret is rated where it is found.
+        # Raise a plaintext credential to high, unless an earlier step has rated it, as for a rotated secret.
         is_minor = not (difference.severity or severity.level.is_at_least(SeverityLevel.HIGH))
         if is_minor and baseline and exposes_credential(difference, baseline, record):
             severity = _PLAINTEXT_CREDENTIAL

@@ -67,6 +67,12 @@ class StackNames:
         return [(name, record) for record in self.records.values() for name in list_names(record)]
 
     def _is_in(self, text: str, name: str, record: ResourceState) -> bool:
+        """Return whether a text that contains `name` really refers to the resource.
+
+        A unique name, such as an ARN or `sg-0a1b2c3d`, counts wherever it is a whole word. A plain name, such
+        as `logs`, counts only in an ARN of the resource's type, or if the whole text is that name or its
+        address.
+        """
         escaped = re.escape(name)
         if classify_id(name) in ("arn", "url", "hex") or name.endswith(".amazonaws.com"):
             return bool(re.search(rf"(?<![\w-]){escaped}(?![\w-]|\.\w)", text))

@@ -1,6 +1,10 @@
 """Records each change of a rule file as a notice, once, however many stacks use the file.
 
 The scan or discovery that first sees a change adds it to the file's `RuleRecord` with a conditional write.
+
+The record is the stored copy of what was last seen. Its `changed_at` is empty until the file is first
+recorded, and the rules of that time are `inherited`. `invalid_etag` identifies a version of the file that
+could not be parsed, so that each such version gets one notice.
 """
 
 from __future__ import annotations
@@ -61,7 +65,7 @@ class RuleChangeRecorder:
         def update(record: RuleRecord) -> RuleRecord:
             if record.changed_at and self._is_current(record, file):
                 return record
-            # The caller's file can be older than the record. A read that follows the record's cannot.
+            # The caller's file can be older than the record, so read it again before recording a change.
             record, notices = self._record_file(record, self.control.load_rule_file())
             return record.add_notices(notices)
 

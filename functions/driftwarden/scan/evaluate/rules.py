@@ -2,6 +2,16 @@
 
 An acceptance or an ignore rule hides whole findings, and changes nothing else. Rules see paths and values as
 reports print them. Otherwise, anyone who can edit the rules could guess a secret one character at a time.
+
+The first suppression that applies wins:
+
+1. One that the difference already has, as when another stack declares the value.
+2. An acceptance.
+3. A routine change by the tool that manages the stack.
+4. An ignore rule.
+5. An ignore rule with `by`, if CloudTrail confirms that this "trusted" role wrote the value.
+
+A rule "pins" a value if it allows only certain values, instead of anything at its path.
 """
 
 from __future__ import annotations
@@ -150,7 +160,8 @@ class RuleMatcher:
         severity = self._override(candidate, built_in)
         ignored = self._suppress(candidate, severity.highest_level, self._ignore)
         if ignored and ignored.pins_value and may_have_lost_attachment(candidate.finding):
-            # The rule may have been written for the addition, so what it hides now is announced.
+            # The live value can also mean that a value of another resource was removed. The rule may have
+            # been written only for an added one, so it does not count as pinning this value.
             ignored = replace(ignored, pins_value=False)
 
         suppression = difference.suppression
@@ -180,15 +191,19 @@ class RuleMatcher:
         if not gap.fixable:
             return gap
         for rule in self._ignore:
-            # Of all patterns, only `*` matches an empty name.
+            # A gap without a path is the whole resource. Give it an empty name, which only `*` matches.
             is_covered = matches_path(rule.path, gap.path or ("",)) and rule.matches_resource(record)
             if is_covered and not rule.is_limited and self._use(rule):
+                # The rule has an effect after all, so withdraw any warning that it has none.
                 self.warnings.pop(self._problems.get(rule, ""), None)
                 return replace(gap, acknowledged_by=rule.suppression.by)
         return gap
 
     def _find_routine(self, candidate: _Candidate, level: SeverityLevel) -> Suppression | None:
-        """Anyone can give a stack a tool's name, so a critical change is never routine."""
+        """Return a suppression if the tool that manages the stack is known to make this change.
+
+        Anyone can give a stack a tool's name, so a critical change is never routine.
+        """
         tool = self._tool
         item = candidate.difference
         kind = candidate.result.record.resource_type

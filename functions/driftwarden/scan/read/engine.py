@@ -159,9 +159,17 @@ def _convert_field(name: str, prop: Prop, context: ReadContext) -> Any:
 
 
 def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
+    """Return the part of the main response that describes the resource.
+
+    Raises:
+        ResourceDeletedError: AWS says "not found", or lists resources without this one.
+        EmptyResponseError: The response merely lacks the part, which does not prove a deletion.
+        NotAddressableError: The id or the properties lack something that the request needs.
+    """
     call = spec.calls[0]
     params = context.fill(call.params)
-    if params is ABSENT or spec.id_parts not in (0, len(context.parts)):
+    has_valid_id = spec.id_parts in (0, len(context.parts))  # 0 allows any number of parts.
+    if params is ABSENT or not has_valid_id:
         raise NotAddressableError(
             f"{context.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"
         )

@@ -169,6 +169,7 @@ class AdditionScan:
     def _compare(self, collection: ChildCollection) -> Iterator[Addition]:
         listed = self.read.list_children(collection)
         children = self._exclude_implied(collection, listed)
+        # Try this stack first, so that other stacks are read only if a child is left.
         children = self._exclude_declared(collection, children, self._context)
         children = self._exclude_declared(collection, children, DeclarationLookup(self._context))
         undeclared = set(map(id, children))

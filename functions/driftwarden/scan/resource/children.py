@@ -1,4 +1,9 @@
-"""Add a resource's undeclared children to the result of comparing its properties."""
+"""Add a resource's undeclared children to the result of comparing its properties.
+
+A child is something attached to a resource, such as a role's inline policy, and a collection is one kind of
+child. An addition is a child that no stack declares. Some children also appear in a property of their parent,
+so this module avoids reporting one edit twice.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +26,7 @@ def scan_children(
         parent_type: The declaration of the resource's type.
         keeps_lists: Whether to also report a list property that differs only by the additions.
     """
+    # Skip a collection if the property that also holds it has a finding, or if it cannot be compared.
     reported = {item.path[0] for item in result.differences if not item.suppression}
     skipped = {gap.path for gap in result.resource.gaps}
     collections = [

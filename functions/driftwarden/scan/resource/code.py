@@ -1,4 +1,9 @@
-"""Compare the code of Lambda functions with the asset or inline text in their templates."""
+"""Compare the code of Lambda functions with the asset or inline text in their templates.
+
+A `CodeCheck` has the live `CodeSha256` and the expected one. For an S3 asset, the expected hash is that of
+the object. Inline code has no predictable hash, so the live package is downloaded, and its hash becomes the
+expected one if its files match. A stored check is reused until the template's `Code` changes.
+"""
 
 from __future__ import annotations
 
@@ -118,6 +123,7 @@ def _update_check(
     live = result.code_hash or get_function()["Configuration"][CODE_HASH]
 
     is_known = live in (check.live_hash, check.expected_hash)
+    # An asset has one correct hash, but inline code can match again in a package with another hash.
     if is_known or (check.expected_hash and "ZipFile" not in code):
         return check.model_copy(update={"live_hash": live})
 

@@ -2,6 +2,10 @@
 
 Suppose that a function's variable comes from an output that is now `orders`. If the live variable is
 `orders` too, it is correct. Otherwise either of them may have changed, so the expected value stays unknown.
+
+A locator is a property that the read needs to find the resource, such as a stage's `RestApiId`. If it comes
+from such an output, we may have read another resource. The read is then used only if the locators match, and
+either nothing differs or the id is unique.
 """
 
 from __future__ import annotations

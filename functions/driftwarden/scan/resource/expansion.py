@@ -2,6 +2,12 @@
 
 For example, a state machine's `DefinitionS3Location` names an S3 object. AWS returns only the definition, so
 the scan downloads the object, and compares as if the template had contained its text.
+
+Terms:
+    inputs: The properties that are replaced: the `source` that holds or locates the definition, and options.
+    targets: The properties that the definition can set.
+    children: The other things that it creates, such as the routes of an API.
+    gap: A value that cannot be compared, with the reason.
 """
 
 from __future__ import annotations

@@ -2,6 +2,13 @@
 
 The result is a state record whose observed properties are the expected values. Reports, plans and reverts all
 compare against that record, so they cannot disagree.
+
+The capture (`record.observed`) has the live values after cdkd's last deploy. It is expected, except where it
+contradicts the template. For example, the template says 30, but an edit to 60 was live during the deploy and
+was captured. Then 30 is expected. A live 60 is a "template mismatch", and a live 90 is an ordinary edit.
+
+A CloudFormation resource has no capture, so its template is expected. `record.baseline` is the capture if
+there is one, and otherwise the template.
 """
 
 from __future__ import annotations

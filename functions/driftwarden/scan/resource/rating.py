@@ -37,7 +37,8 @@ class DifferenceRater:
         if result.resolved_baseline:
             declared = dict(result.resolved_baseline.values)
 
-        # A rule is rated as a whole: a secret address range decides what its changed port means.
+        # One property can decide the severity of another, as a firewall rule's address range does for its
+        # port. So use the live value wherever the declared one is unknown.
         for name, live_value in (result.live or {}).items():
             if declared.get(name) is UNKNOWN:
                 declared[name] = live_value

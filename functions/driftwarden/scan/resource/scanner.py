@@ -1,4 +1,11 @@
-"""Scan one resource: resolve its baseline, read it and compare."""
+"""Scan one resource: resolve its baseline, read it and compare.
+
+Terms:
+    baseline: The expected properties: cdkd's record of the live values after the deploy, or else the
+        template. Resolving it replaces references, such as `{{resolve:ssm:...}}`, with their values.
+    gap: A value that was not compared. It is fixable if, for example, a permission would make it readable.
+    addition: A child that no stack declares, such as a subscription of a topic.
+"""
 
 from __future__ import annotations
 
@@ -168,7 +175,8 @@ class ResourceScanner:
         listings = self.account_listings if batched else None
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
         children = AdditionScan(read, result.resolved_baseline, self.context)
-        # cdkd reports the list, so it stays unless the additions take its place.
+        # A list property can show the same edit as an addition. `cdkd drift` reports the list, so keep it
+        # unless the additions count as drift or are to be removed.
         keeps_lists = self.policy.undeclared != "drift" and not self.removes_additions
         return scan_children(result, children, parent_type, keeps_lists=keeps_lists)
 
@@ -178,6 +186,8 @@ class ResourceScanner:
         match run_read(read_context):
             case LiveResource(properties, policy_copies):
                 result = self._build_result(record, resolved, properties, read_context)
+                # An added scaling schedule is a finding of its own. Compare again as if the stack declared
+                # it, so that the capacity that it sets is not a second one.
                 if schedules := find_added_schedules(read_context, result.differences, self.context):
                     context = replace(self.context, siblings={**self.context.siblings, **schedules})
                     scanner = replace(self, context=context)
@@ -330,5 +340,6 @@ def _summarize_coverage(
 def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
     result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
     if is_withheld_read(failure, record.resource_type):
-        return replace(result, resource=replace(result.resource, withheld_paths=((),)))
+        whole_resource = ()
+        return replace(result, resource=replace(result.resource, withheld_paths=(whole_resource,)))
     return result

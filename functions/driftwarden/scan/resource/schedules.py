@@ -1,4 +1,9 @@
-"""Find the recurring scaling actions that someone added. Each is a finding; the capacity it sets is not."""
+"""Find the recurring scaling actions that someone added. Each is a finding; the capacity it sets is not.
+
+Suppose that someone adds a schedule that sets a group's `MinSize` to 0 each night. The schedule is reported
+once. So that `MinSize` does not also drift each night, we make up the resource that would declare the
+schedule, and the caller compares again as if the stack had it.
+"""
 
 from __future__ import annotations
 
@@ -45,6 +50,7 @@ def _declare_schedules(
     parent_type = find_parent_type(parent.resource_type)
     if parent_type is None:
         return
+    # Only a collection of schedules has `as_declared`, which turns its children into such resources.
     collection = next((item for item in parent_type.children if item.as_declared), None)
     if collection is None or collection.as_declared is None:
         return

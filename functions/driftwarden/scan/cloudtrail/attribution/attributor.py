@@ -1,4 +1,12 @@
-"""Names the author of each finding, from the writes since the last scan that did not show it."""
+"""Names the author of each finding, from the writes since the last scan that did not show it.
+
+An author has one of three certainties, from the highest to the lowest:
+
+- `exact`: The request has the live value.
+- `operation`: The request sets the property, but does not show that value.
+- `resource only`: The request merely names the resource. An author also gets this if someone else may have
+  made the change, or if event history is incomplete.
+"""
 
 from __future__ import annotations
 
@@ -97,7 +105,8 @@ class Attributor:
             candidates.append(previous)
         known = [writer for writer in candidates if max(start, self._deployed_at) <= writer.time <= until]
 
-        # The pages since the last run are not needed if that run saw the write of the live value.
+        # To save requests, first skip the time since the fleet's last run, and read it only if that gives no
+        # exact author. A writer that we already know may be in that time, so then read everything at once.
         attempts = [True, False]
         if known:
             attempts = [False]
@@ -132,6 +141,7 @@ class Attributor:
             logged.add((writer.url, writer.time))
             # cdkd deploys with ordinary API calls, so only their time sets them apart.
             is_deployer = is_cdkd or is_invoked_by(record, "cloudformation")
+            # A write before `since`, or by the deploy, counts only if it has exactly the live value.
             is_excused = writer.time <= since or (is_deployer and writer.time <= self._deployed_at)
             if writer.certainty == "exact" or not is_excused:
                 writers.append(writer)

@@ -6,6 +6,11 @@ There are two kinds of evidence. Both need a completely read window of event his
 2. A record sets the property but hides the value, as that of a Lambda variable does. This confirms only once
    event history has caught up, because another identity's record may still be missing before that. The
    value must also be new in the window, because such a write can repeat what someone else wrote earlier.
+
+The window runs from the last scan without the value to a scan with it. A writer is anyone whose request in
+that window may have set the property. The author is CONFIRMED if the only writer is a role that automation
+uses, PENDING if a later lookup may still confirm one, and otherwise UNCONFIRMED. An author keeps its `query`
+for as long as the lookup must be repeated.
 """
 
 from __future__ import annotations
@@ -69,14 +74,15 @@ def decide_author(
         is_complete: Whether all pages of the window were read.
         is_new: Whether the resource is known not to have had the value before the window.
     """
-    last_other = max((write.time for write in writes if write.effect is Effect.OTHER_VALUE), default="")
-    latest = [write for write in writes if write.time >= last_other]
-    is_shown = any(write.effect is Effect.SAME_VALUE for write in latest)
-    is_set = _has_hidden_write(writes, query, after=max(last_other, query.after))
+    # A write cannot explain the live value if another value was written after it.
+    overwritten_at = max((write.time for write in writes if write.effect is Effect.OTHER_VALUE), default="")
+    latest = [write for write in writes if write.time >= overwritten_at]
+    has_visible_write = any(write.effect is Effect.SAME_VALUE for write in latest)
+    has_hidden_write = _has_hidden_write(writes, query, after=max(overwritten_at, query.after))
     has_caught_up = has_elapsed(query.seen_at, now, EVENT_HISTORY_LAG)
 
     # 1. No record explains the value. One may still arrive.
-    if not (is_shown or is_set):
+    if not (has_visible_write or has_hidden_write):
         if not is_complete:
             return Author(state=AuthorState.UNCONFIRMED, doubt=_INCOMPLETE)
         if has_elapsed(query.seen_at, now, MAX_DEFERRAL):
@@ -84,20 +90,20 @@ def decide_author(
         return Author(state=AuthorState.PENDING, doubt=_NO_WRITE, query=query)
 
     # 2. Someone else may have written it. Only a record that shows the value rules out other writes.
-    if is_shown:
+    if has_visible_write:
         writes = [write for write in latest if write.effect not in (Effect.OTHER_VALUE, Effect.POSSIBLE)]
     writers = sorted({write.writer for write in writes})
     names = tuple(writer.name for writer in writers[:_MAX_WRITERS])
     if doubt := _find_doubt(writers, is_complete=is_complete):
         return Author(state=AuthorState.UNCONFIRMED, writers=names, doubt=doubt)
-    if not (is_shown or is_new):
+    if not (has_visible_write or is_new):
         return Author(state=AuthorState.UNCONFIRMED, writers=names, doubt=_MAY_BE_OLDER)
 
     # 3. One role wrote it.
     author = Author(state=AuthorState.CONFIRMED, role=writers[0].role, writers=names)
     if not has_caught_up:
         author = replace(author, query=replace(query, has_write=True))
-    if not (has_caught_up or is_shown):
+    if not (has_caught_up or has_visible_write):
         author = replace(author, state=AuthorState.PENDING, doubt=_NOT_CAUGHT_UP)
     return author
 
@@ -158,6 +164,7 @@ class AuthorFinder:
         """Return the author of a redacted value that the last scan of its resource did not show."""
         query = build_query(value, self.history.get_read_time(logical_id), self.now)
         author = self._look_up(logical_id, path, query, self.now)
+        # While event history shows no writer, the only caller in the change events is the likely one.
         callers = {self._identify(event) for event in self.triggers.get(logical_id, ())}
         if author.state is AuthorState.PENDING and not author.writers and len(callers) == 1:
             (caller,) = callers
@@ -194,7 +201,7 @@ class AuthorFinder:
         if logical_id not in self.state.records:
             return Author(state=AuthorState.UNCONFIRMED, doubt="the resource has left the stack")
         try:
-            # The pages since the last run are not needed if that run saw the write of the value.
+            # To save requests, first skip the time since the fleet's last run, which may have seen the write.
             if not has_elapsed(query.seen_at, self.now, EVENT_HISTORY_LAG):
                 author = self._read_author(logical_id, path, query, until, skips_latest=True)
                 if author.writers:
@@ -216,6 +223,7 @@ class AuthorFinder:
             if effect is Effect.UNRELATED:
                 continue
             event = parse_write_event(record)
+            # The stack's own deploy is no competing writer, unless it wrote exactly this value.
             is_deployment = is_invoked_by(record, "cloudformation") and event.time <= deployed_at
             if effect is Effect.SAME_VALUE or not is_deployment:
                 # A malformed record has no time, so it may be the last one.

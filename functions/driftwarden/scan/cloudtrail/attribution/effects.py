@@ -228,6 +228,7 @@ def _iter_pairs(elements: list[Any]) -> Iterator[tuple[str, Any]]:
 
 
 def _compare(written: Any, query: AuthorQuery) -> Effect:
+    """Compare a written value with the queried one. A masked, removed or large one has no digests."""
     if written is UNKNOWN or written in _HIDDEN_TEXTS or not query.digests:
         return Effect.HIDDEN_VALUE
     if written is _OTHER_KEYS:
@@ -244,7 +245,11 @@ def _compare(written: Any, query: AuthorQuery) -> Effect:
 
 
 def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Effect:
-    """Rate a record that does not name the property, by what the type declares about its operation."""
+    """Rate a record that does not name the property, by what the type declares about its operation.
+
+    An operation that is known to write the property may have reset it by omission. The exception is one that
+    changes only the fields that it is given (the write styles `patch` and `each`).
+    """
     operation = get_operation_name(record)
     written = {name for name, own in _iter_operations(declaration) if own == operation}
     if not written:

@@ -35,11 +35,13 @@ _USER_AGENT_TOOLS: Final = (
     ("Botocore", "SDK for Python"),
     ("aws-sdk-", "an AWS SDK"),
 )
+"""Texts in a user agent. The first match wins. A tool also names its SDK, so the SDKs come last."""
 _IDENTITY_LABELS: Final = {
     "Root": ("the account's root user", ""),
     "AWSService": ("AWS service", "invokedBy"),
     "AWSAccount": ("account", "accountId"),
 }
+"""By identity type: a label, and the field whose value follows it, if any."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +50,10 @@ class WriteEvent:
 
     Attributes:
         person: The most specific identity in it.
-        tool_role: The caller's role as `ACCOUNT/NAME`, or "" if the caller cannot be a confirmed author.
+        role: The name of the caller's role, for display.
+        tool: The client, such as "console" or "AWS CLI".
+        tool_role: The role as `ACCOUNT/NAME` if the caller is automation, otherwise "". Only such a role
+            can match the `by` of an ignore rule.
     """
 
     __pydantic_config__ = ConfigDict(extra="forbid")
@@ -147,6 +152,7 @@ def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
 
 
 def _describe_principal(identity: Any) -> str:
+    """Return the most specific name in a `userIdentity`, preferring a person to a role or account."""
     if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
         return source_identity
     kind = get_field(identity, "type")
@@ -169,7 +175,10 @@ def _describe_principal(identity: Any) -> str:
 
 
 def _find_tool_role(record: Mapping[str, Any]) -> str:
-    """Only AWS sets the issuer of a session. The caller chooses its name and the user agent."""
+    """Return the role of an automated caller, or "" for a person or a caller without a role.
+
+    The role is taken from the session's issuer, which only AWS sets. A caller can choose its session name.
+    """
     identity = record.get("userIdentity")
     is_person = _detect_tool(record) == "console" or get_field(identity, "onBehalfOf", "userId")
     if is_person or get_field(identity, "type") != "AssumedRole":
