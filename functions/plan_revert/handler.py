@@ -43,6 +43,11 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 
 def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    """Scan the requested stack, store its plan, and return what the state machine needs to start a run.
+
+    A run is the execution that waits for approval, and `review` is the summary that it shows. A plan without
+    items gets no run: `number`, `name` and `review` are empty, and `outcome` and `why` give the cause.
+    """
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
     request: RevertRequest | FindingsRequest
     if "findings" in execution_input:
@@ -71,6 +76,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         scope = PlanScope(removals=request.removals, **construct)
     unlimited = stack.create_plan(limit_scan(scan, scope))
     content = limit_plan(unlimited, scope)
+    # The time is part of the plan id, so an edit that ended and was made again needs a new approval.
     if ended_at := environment.audit_store.get_ended_findings(content).latest:
         content = content.model_copy(update={"last_ended_at": ended_at})
     plan = build_plan_document(content, now=datetime.now(UTC))
@@ -127,7 +133,10 @@ def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> 
 def _explain_empty_plan(
     content: PlanContent, unlimited: PlanContent, state: StackState, nested: list[str]
 ) -> dict[str, Any]:
-    """Distinguish a stack without drift from unrevertible drift and from empty state."""
+    """Distinguish a stack without drift from unrevertible drift and from empty state.
+
+    `content` is the plan within the requested scope. `unlimited` also has the items that were left out.
+    """
     blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
     if content.scope and content.scope.paths:
         blockers = blockers or ["the selected findings have no value that can be written"]
@@ -158,6 +167,7 @@ def _explain_empty_plan(
 
 
 def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
+    """Rescan the stack, and store which approved resources are in sync and what drift remains."""
     run, _state = environment.require_run(execution, VERIFY_STATE)
     decision = environment.load_verified_decision(run)
     approved = environment.load_plan(run).plan

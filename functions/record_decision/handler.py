@@ -1,4 +1,9 @@
-"""Entry point of the recorder, the only function that can read and use task tokens."""
+"""Entry point of the recorder, the only function that can read and use task tokens.
+
+A run is the Step Functions execution that waits for a decision on a plan. A decision is first stored in S3,
+where only one can win, and then delivered to the run with its task token. A stored decision is forged if no
+real execution submitted it.
+"""
 
 from __future__ import annotations
 
@@ -59,27 +64,37 @@ def _identify(event: dict[str, Any], execution: str, environment: GateEnvironmen
 def _process_decision(
     request: DecisionRequest, caller: ExecutionInfo, environment: GateEnvironment
 ) -> dict[str, Any]:
-    """Store the decision unless the run already has one. Then deliver the stored decision to the run."""
+    """Store the decision unless the run already has one. Then deliver the stored decision to the run.
+
+    A forged decision is replaced while the run still waits. If more approvals are needed, only a vote is
+    stored, and nothing is delivered.
+
+    Raises:
+        AlreadyDecided: Another caller's decision was stored first. That is no error if it is the same
+            decision and this call delivered it.
+        ApprovalExpired: The run no longer waits, or started after the caller.
+        UnverifiedInvocationError: The stored decision is forged, and the run no longer waits.
+    """
     audit_store = environment.audit_store
     plan_id = audit_store.expand_plan_id(request.plan_id)
-    approvals, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
+    approval_requests, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
     if caller.started_at < run.started_at:
         raise ApprovalExpired(
             f"{caller.name} decided on an earlier request for plan {plan_id}, which has ended; nothing was "
             "changed. Submit a new decision for the pending request."
         )
 
-    stored, etag = audit_store.get_decision_with_etag(plan_id, approvals[0].number)
+    stored, etag = audit_store.get_decision_with_etag(plan_id, approval_requests[0].number)
     forgery_error = None
     if etag:  # An object exists, although it may be malformed.
-        forgery_error = _detect_forgery(stored, approvals[0], run, environment)
+        forgery_error = _detect_forgery(stored, approval_requests[0], run, environment)
     # Once the run no longer waits, a forged decision is preserved as evidence.
     if forgery_error and not environment.verifier.find_waiting_state(run):
         raise forgery_error
 
     proposed = None
     if stored is None or forgery_error:
-        proposed = _build_new_decision(approvals[0], run, request, environment)
+        proposed = _build_new_decision(approval_requests[0], run, request, environment)
         if proposed.decision == "approve" and environment.approvals > 1:
             proposed = add_vote(proposed, run, environment)
             missing = environment.approvals - len(proposed.executions)
@@ -89,12 +104,15 @@ def _process_decision(
 
     delivered = False
     if run.status == RUNNING:
-        delivered = resume_execution(environment.clients, approvals, stored)
+        delivered = resume_execution(environment.clients, approval_requests, stored)
     is_own_decision = request.execution in stored.executions
     if not is_own_decision and not (delivered and stored.decision == request.decision):
         raise build_already_decided_error(stored, delivered_now=delivered)
-    # Tokens are single-use, so an earlier attempt may have delivered an already stored decision.
-    if not delivered and (stored is proposed or run.status != RUNNING):
+
+    # A token works only once. If the decision was already stored and the run goes on, an earlier attempt
+    # may have delivered it, so a failed delivery is no error.
+    is_newly_stored = stored is proposed
+    if not delivered and (is_newly_stored or run.status != RUNNING):
         raise ApprovalExpired(
             f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
             "Request the revert again."
@@ -111,11 +129,11 @@ def _build_response(decision: Decision, missing: int, run: ExecutionInfo) -> dic
 
 
 def _find_latest_run(
-    approvals: list[ApprovalRequest], environment: GateEnvironment
+    approval_requests: list[ApprovalRequest], environment: GateEnvironment
 ) -> tuple[list[ApprovalRequest], ExecutionInfo]:
     """Return the approval requests and the execution of the newest run that `revert` started."""
     arn_prefix = environment.run_arn.replace(":stateMachine:", ":execution:")
-    for newest in approvals:
+    for newest in approval_requests:
         if newest.execution != f"{arn_prefix}:{build_run_name(newest.plan_id, newest.number)}":
             continue
         try:
@@ -125,10 +143,10 @@ def _find_latest_run(
             # A forged run must not block decisions on the legitimate one.
             logger.warning("Skipped an unverified run", extra={"why": str(error)})
             continue
-        return [approval for approval in approvals if approval.execution == newest.execution], run
+        return [approval for approval in approval_requests if approval.execution == newest.execution], run
     raise UnknownPlan(
-        f"No approval is pending for plan {approvals[0].plan_id}: its stored requests refer to no valid run. "
-        "Check the objects' version history to find who wrote them."
+        f"No approval is pending for plan {approval_requests[0].plan_id}: its stored requests refer to no "
+        "valid run. Check the objects' version history to find who wrote them."
     )
 
 

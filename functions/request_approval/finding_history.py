@@ -14,7 +14,11 @@ from runtime.gate import GateEnvironment
 
 
 def apply_expiry(outcome: RunOutcome, environment: GateEnvironment) -> RunOutcome:
-    """Report a run as expired if it timed out or skipped every resource, and all its findings have ended."""
+    """Report a run as expired if it timed out or skipped every resource, and all its findings have ended.
+
+    A finding ends when its drift is gone, for example after a fix by hand. The executor then skips the
+    resource with the status CHANGED, which would otherwise be reported as a failed revert.
+    """
     skipped = [result.status is RevertStatus.CHANGED and not result.is_partial for result in outcome.results]
     is_skipped = bool(skipped) and all(skipped)
     if outcome.error or not (is_skipped or outcome.ending is RunStatus.EXPIRED):

@@ -1,4 +1,8 @@
-"""Entry point of the function that notifies approvers. It can store task tokens but not read them."""
+"""Entry point of the function that notifies approvers. It can store task tokens but not read them.
+
+A `revert` execution plans a request. It then starts a run: the execution that waits for a decision and
+applies the plan. The review is the summary of the plan in the input of that run.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +91,8 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     )
 
     links = environment.build_approval_links(plan)
-    # A scan may have updated the editors since the planner read them.
+    # Build the review again to check it. A scan may have updated who made the edits since the planner ran, so
+    # that field is taken from the given review.
     review = build_review(plan, links, run.masked_values, run.review.get("editedBy"))
     # No decision is possible before the token is stored, so a false summary cannot be approved.
     if {name: value for name, value in run.review.items() if name != "reason"} != review:
@@ -181,6 +186,7 @@ def _record_outcome(
     environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any], at: datetime
 ) -> dict[str, Any]:
     """Store and publish an execution's outcome."""
+    # Later entries take precedence, so the verified values overwrite what the input claims.
     run = PartialRunInput.model_validate(
         {
             **info.input,

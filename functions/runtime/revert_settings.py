@@ -2,6 +2,12 @@
 
 Nothing that a scanner can write decides that. The keys of stored reports only help to find the stack that a
 request means.
+
+Terms:
+    table: One entry of the configuration file, with its roles and settings.
+    listed stack: A stack that a `[[stacks]]` table names. That table also covers its nested stacks, and takes
+        precedence over any fleet.
+    fleet: The stacks that a `[[fleets]]` table discovers, such as all stacks of an account.
 """
 
 from __future__ import annotations
@@ -239,7 +245,11 @@ class RevertEnvironment(FunctionEnvironment):
         return table is not None and table.revert
 
     def _find_tables(self, stack: StackId) -> list[_Table]:
-        """Return the table of the stack or its nearest listed ancestor, or its first fleet per bucket."""
+        """Return the tables that select a stack, whether or not they allow reverts.
+
+        That is the table of the stack or its nearest listed ancestor, or else the first fleet that covers it.
+        cdkd stacks in different state locations can share a name, so each location has its own first fleet.
+        """
         key = f"{stack.account}/{stack.region}/{stack.name}"
         if not (stack.ref.has_unique_key and _STACK_PATTERN.fullmatch(key)):
             return []
@@ -257,7 +267,12 @@ class RevertEnvironment(FunctionEnvironment):
         return [table for table in tables.values() if table]
 
     def _apply_to_account(self, table: _Table, fleet: FleetDefinition, account: str) -> _Table | None:
-        """Return a fleet's table with its roles in an account, or None if it does not cover the account."""
+        """Return a fleet's table with its roles in an account, or None if it does not cover the account.
+
+        A local fleet uses the deployment's roles in its own account. Any other account must have a reader in
+        `role_arns`, or else be in the fleet's organization and units. In the last case, reverts are allowed
+        only within `revert_units`.
+        """
         roles = f"arn:{get_partition(self.clients.region)}:iam::{account}:role"
         reader = next((arn for arn in fleet.role_arns if get_arn_account(arn) == account), None)
         writer: str | None = f"{roles}/{REVERT_ROLE_NAME}"

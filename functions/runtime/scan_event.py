@@ -1,4 +1,8 @@
-"""The scanner's input event, and the lookup of the settings that apply to it."""
+"""The scanner's input event, and the lookup of the settings that apply to it.
+
+A scanner serves either one listed stack, which the configuration names, or fleets, whose stacks are
+discovered. A run is one pass over a fleet.
+"""
 
 from typing import Any
 
@@ -13,6 +17,8 @@ from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite, WriteE
 from runtime.function import ScannerEnvironment, format_validation_error
 
 _MANUAL_FIELDS = ("stack", "region", "account", "source", "fleet")
+_LISTED_STACK_KEY = ""
+"""The key of a listed stack's settings. Those of a fleet are under its name."""
 
 
 class ScanEvent(ScannerSettings):
@@ -105,7 +111,7 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
             f"The event is not a scan request: {format_validation_error(error)}. "
             "Send stack and region, and for a stack of a fleet also account and source."
         ) from None
-    # A nested stack ends with a deployment of its parent. A missing listed stack is an error.
+    # A deploy of its parent can delete a nested stack, so it may be missing. A listed stack may not.
     is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
     may_end = event.allow_destroyed or is_nested
     account = ""
@@ -115,7 +121,8 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
 
 
 def _apply_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
-    if listed := environment.settings.get(""):
+    """Overwrite the event's settings with the deployed ones, so that a caller cannot choose them."""
+    if listed := environment.settings.get(_LISTED_STACK_KEY):
         names = {*event.ref.lineage}
         is_own = listed.scan_target in names and names.isdisjoint(listed.excluded_nested_stacks)
         if is_own and event.region == listed.target_region:

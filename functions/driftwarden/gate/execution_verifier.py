@@ -3,6 +3,9 @@
 A principal with `lambda:InvokeFunction` can send any event. Each function therefore reads its input from the
 execution that the event refers to, and acts only if that execution belongs to the expected state machine, is
 running, and is in the state that invokes the function.
+
+There are three state machines. A requester starts `revert`, which plans and then starts a `run`. The run
+waits for a decision and applies the plan. An approver starts `decide` to submit that decision.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Idempotent execution of an approved plan."""
+"""Idempotent execution of an approved plan.
+
+Time passes between a request and its approval, so the stack is scanned and planned again. A job, which is the
+approved work on one resource, runs only if the fresh plan still has the same entry. Each result is stored at
+once, so that a retry continues where the last attempt stopped.
+"""
 
 from __future__ import annotations
 
@@ -103,7 +108,8 @@ class PlanExecutor:
             put_backs=self._load_put_backs(scan),
             plan_id=plan.plan_id[:SHORT_ID_LENGTH],
         )
-        # The reverter plans each resource again, and compares that with the unlimited plan.
+        # The reverter plans each resource again without `limit_plan`, so it needs the unlimited plan to
+        # compare with. The jobs select the approved items from it.
         self._revert_in_batches(reverter, unlimited, _sort_jobs(ready, unlimited, scan))
 
     def _select_ready_jobs(
@@ -113,13 +119,23 @@ class PlanExecutor:
         current: PlanContent,
         scan: StackScanDetails,
     ) -> list[RevertJob]:
-        """Return the work that still matches the fresh plan `current`. Store a result for each other job."""
+        """Return the work that still matches the fresh plan `current`. Store a result for each other job.
+
+        The first case that applies decides:
+
+        1. A finding ended after the request, so its drift may be a new edit: CHANGED.
+        2. The fresh plan conflicts with the job: CHANGED, or FAILED if an earlier attempt began to write.
+        3. An item is no longer planned, but the scan does not show its approved value: CHANGED.
+        4. Nothing is left to write: REVERTED, or CHANGED if the stack's state has changed.
+        5. Otherwise the rest of the job is ready.
+        """
         plan = self.plan
         ended = self.audit_store.get_ended_findings(plan.plan)
         ready = []
         for job in approved:
             remaining, conflict = _revalidate_job(job, current, self.has_requested_values)
-            # After an earlier attempt, the findings may have ended because of its writes.
+            # An earlier attempt may have ended findings by its own writes, so normally only the remaining
+            # work is checked. If all findings ended before any attempt, the whole job has expired.
             unwritten = remaining
             if ended.is_expired and not previous_results:
                 unwritten = job
@@ -141,9 +157,9 @@ class PlanExecutor:
                 )
                 continue
 
-            dropped = _check_dropped(job, remaining, scan)
-            if not dropped.is_yes:
-                self._record(job, RevertStatus.CHANGED, dropped.reason)
+            already_reverted = _check_already_reverted(job, remaining, scan)
+            if not already_reverted.is_yes:
+                self._record(job, RevertStatus.CHANGED, already_reverted.reason)
             elif remaining is None and current.state != plan.plan.state:
                 self._record(job, RevertStatus.CHANGED, STATE_CHANGED_REASON)
             elif remaining is None:
@@ -210,11 +226,11 @@ class PlanExecutor:
 
 def check_approved(plan: PlanContent, scan: StackScanDetails) -> dict[str, Answer]:
     """Return by logical id whether a scan shows the planned values of all items."""
-    return {job.logical_id: _check_dropped(job, None, scan) for job in _build_jobs(plan)}
+    return {job.logical_id: _check_already_reverted(job, None, scan) for job in _build_jobs(plan)}
 
 
 def list_stale_paths(plan: PlanContent, scan: StackScanDetails) -> dict[str, list[str]]:
-    """Return by logical id the paths of the approved items that `list_stale_items` selects."""
+    """Return by logical id the unreverted paths, if all still have their value from before the revert."""
     results = {result.record.logical_id: result for result in scan.results}
     return {
         job.logical_id: [item.path for item in list_stale_items(job.items, results.get(job.logical_id))]
@@ -241,7 +257,7 @@ def _describe_end(job: RevertJob | None, ended: EndedFindings) -> str:
     return ""
 
 
-def _check_dropped(job: RevertJob, remaining: RevertJob | None, scan: StackScanDetails) -> Answer:
+def _check_already_reverted(job: RevertJob, remaining: RevertJob | None, scan: StackScanDetails) -> Answer:
     """Check the approved items that are not part of the remaining work."""
     result = next((r for r in scan.results if r.record.logical_id == job.logical_id), None)
     pending = set()
@@ -258,7 +274,11 @@ def _build_jobs(plan: PlanContent) -> list[RevertJob]:
 def _revalidate_job(
     job: RevertJob, current: PlanContent, has_requested_values: Callable[[PlanEntry], bool]
 ) -> tuple[RevertJob | None, str]:
-    """Compare a job with a fresh plan. Return the remaining work and the conflict, if any."""
+    """Compare a job with a fresh plan.
+
+    Returns:
+        `(remaining work, "")`, `(None, "")` if nothing is left to write, or `(None, reason)` for a conflict.
+    """
     name = job.logical_id
     step = next((entry for entry in current.resources if entry.logical_id == name), None)
     removal = next((entry for entry in current.removals if entry.logical_id == name), None)

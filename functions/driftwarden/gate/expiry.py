@@ -25,7 +25,11 @@ class EndedFindings:
 
     @classmethod
     def from_history(cls, plan: PlanContent, history: FindingHistory) -> EndedFindings:
-        """Compare with the plan's `last_ended_at`, because a scan can be behind the time of the request."""
+        """Select the plan's findings that ended after the latest end which the planner saw.
+
+        That is `plan.last_ended_at`. The time of the request is not used, because a scan can be behind it.
+        Times are ISO 8601 texts, so "" (never ended) sorts first.
+        """
         planned: set[tuple[str, str]] = {(name, item.path) for name, item in plan.list_items()}
         ends = {(f.logical_id, f.path): history.destroyed_at or f.last_ended_at for f in history.findings}
         times = {key: time for key, time in ends.items() if key in planned and time > plan.last_ended_at}

@@ -58,6 +58,7 @@ def render_plan_record(record: PlanRecord) -> Iterator[str]:
         if request.status == "expired" and not record.outcome:
             yield "Expired: all of its findings have ended. An approval changes nothing."
 
+    # A terminal has no size limit, so no entry is omitted and no warning hidden.
     yield from render_plan(
         {**build_plan_entries(content, record.editors, sys.maxsize), "hidden": {}, "omitted": {}}
     )

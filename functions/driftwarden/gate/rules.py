@@ -246,12 +246,13 @@ def verify_resources(
 def reconcile_results(
     results: Sequence[ResourceResult], verification: Verification
 ) -> tuple[list[ResourceResult], Verification]:
-    """Update the executor's results with what the rescan found.
+    """Update the executor's results with what the later rescan found.
 
-    The paths of a result that is still unconfirmed are removed from the rescan's drift.
+    1. REVERTED becomes UNCONFIRMED if the rescan read the earlier values again (`stale_paths`). SQS can
+       return either for a minute (SetQueueAttributes reference).
+    2. UNCONFIRMED becomes FAILED if the resource was deleted, or REVERTED if it is now in sync.
 
-    A result becomes unconfirmed if the executor read the restored values and the rescan the earlier ones. SQS
-    can return either for a minute (SetQueueAttributes reference).
+    What is then still unconfirmed may yet take effect, so its paths are removed from the rescan's drift.
     """
     stale = {entry.logical_id: entry.stale_paths for entry in verification.resources}
     in_sync = list_in_sync(verification)
@@ -296,14 +297,14 @@ def determine_run_status(
     """
     reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
     unconfirmed = {result.logical_id for result in results if result.status is RevertStatus.UNCONFIRMED}
-    others = set(decision.logical_ids) - (reverted & list_in_sync(verification))
-    if not others:
+    unverified = set(decision.logical_ids) - (reverted & list_in_sync(verification))
+    if not unverified:
         return RunStatus.REVERTED
     if not any(
         r.status.is_applied or r.is_partial or r.status is RevertStatus.NOT_CONVERGED for r in results
     ):
         return RunStatus.FAILED
-    if others <= unconfirmed:
+    if unverified <= unconfirmed:
         return RunStatus.UNCONFIRMED
     return RunStatus.PARTIALLY_REVERTED
 

@@ -1,4 +1,13 @@
-"""Limit a scan and its plan to what a requester selected."""
+"""Limit a scan and its plan to what a requester selected.
+
+A request names either findings (`scope.paths`), or a whole stack or construct. An approval applies the whole
+plan, so each item that must not be applied becomes a refusal here.
+
+Terms:
+    safeguard, concern: Reasons to apply an item only if its finding is requested by id, such as "it denies
+        access". The planner has already cleared the safeguard of such an item, but not its concern.
+    put-back: A change that restores something missing. The removal of its possible replacement waits for it.
+"""
 
 from __future__ import annotations
 
@@ -101,12 +110,15 @@ def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
     An item in the scope becomes a refusal if it cannot be removed, if it has a concern and was not requested
     by its id, or if it may replace a value that is not put back.
     """
-    names = scope.paths.keys()
-    steps = [step for step in plan.resources if not names or step.logical_id in names]
-    removals = [entry for entry in plan.removals if entry.logical_id in names or scope.removals]
-    refused = [entry for entry in plan.refused if not names or entry.logical_id in names]
+    requested_resources = scope.paths.keys()
+    has_finding_ids = bool(requested_resources)
+    steps = [step for step in plan.resources if not has_finding_ids or step.logical_id in requested_resources]
+    removals = [entry for entry in plan.removals if entry.logical_id in requested_resources or scope.removals]
+    refused = [
+        entry for entry in plan.refused if not has_finding_ids or entry.logical_id in requested_resources
+    ]
 
-    rules = _ExclusionRules(plan, has_finding_ids=bool(names))
+    rules = _ExclusionRules(plan, has_finding_ids=has_finding_ids)
 
     applied_steps = []
     for step in steps:
@@ -121,8 +133,9 @@ def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
         if items := tuple(item for item in entry.items if not rules.is_left_out(entry, item)):
             applied_removals.append(entry.model_copy(update={"items": items}))
 
-    if not (names or scope.removals):
-        # An added denial is listed even if no removal was requested.
+    if not (has_finding_ids or scope.removals):
+        # No removal was requested. Still list the blocked ones, such as an added denial, so that the approver
+        # sees that they stay.
         for entry in plan.removals:
             refused += [_refuse(plan, entry, item) for item in entry.removable if rules.is_blocked(item)]
 
@@ -163,7 +176,8 @@ class _ExclusionRules:
         if self._has_finding_ids:
             return True
 
-        # Only a critical rating tells an intruder's policy from the replacement that a role now needs.
+        # In a request for a stack, only the removal of an IAM policy waits, because a role may now depend on
+        # it. A critical one is more likely an intruder's, so it is removed anyway.
         removes_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
         return removes_policy and item.severity is not SeverityLevel.CRITICAL
 

@@ -1,4 +1,9 @@
-"""Accept findings. `drift --accept` also writes their live values to cdkd's state, as cdkd does."""
+"""Accept findings. `drift --accept` also writes their live values to cdkd's state, as cdkd does.
+
+An acceptance suppresses a finding while it has one value. A `StateEdit` also changes cdkd's baseline: its
+capture (`observedProperties`, read after the deploy) or, without one, the declared `properties`. A property
+is uncaptured if cdkd did not read it, and unsettled if a failed deploy may have changed it.
+"""
 
 from __future__ import annotations
 
@@ -170,8 +175,8 @@ def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) ->
 
     Args:
         finding: The finding to accept.
-        value_hash: Its `Observation.hash`, or "".
-        scope: The `digest_scope` of its path.
+        value_hash: The hash that identifies its live value, or "" if there is none.
+        scope: The digest of the resource's identity and its declaration at the path, from `digest_scope`.
         **fields: `accepted_by`, `reason` and optionally `expires`.
     """
     if finding.live is not ABSENT:
@@ -188,7 +193,7 @@ def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) ->
 
 
 def find_refusal(finding: Finding, value_hash: str) -> str:
-    """Return why a finding with this `Observation.hash` cannot be accepted, or ""."""
+    """Return why a finding with this hash of its live value cannot be accepted, or ""."""
     if not finding.path:
         return "its resource was deleted. Remove the resource from the template"
     if finding.is_masked and not value_hash:
@@ -217,7 +222,7 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
             "written. Run the command again."
         )
     if state.acceptances_error:
-        # Fail before the state changes if the acceptances object may not be replaced.
+        # Adding nothing raises if the stored acceptances may not be replaced, before the state changes.
         store.control.add_acceptances(ref, "", {})
     store.check_writable(ref, state.origin.etag)
     store.update_baselines(state, partial(_apply_edits, records=state.records, plan=plan), lock, redactor)
@@ -266,7 +271,7 @@ def _plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Diffe
     if scanner.state.ref.source is not SourceKind.CDKD or not is_in_state:
         return None
     if item.target and has_unequal_copies(result):
-        return None
+        return None  # The state has one document for all roles of a policy, but their copies differ.
     if item.parent:
         return StateEdit(path=item.path, value=item.live)
     return _locate_edit(result, scanner, item)

@@ -214,7 +214,10 @@ def render_follow_ups(results: Iterable[RevertResult]) -> Iterator[StyledLine]:
 def render_summary(
     results: Iterable[RevertResult], refusals: Iterable[RefusedResource], kept: int = 0
 ) -> StyledLine:
-    """Render the totals: `Revert summary: 2 reverted, 1 refused`. `kept` counts the values left in bulk."""
+    """Render the totals: `Revert summary: 2 reverted, 1 refused`.
+
+    `kept` counts the values that stay because they are reverted only if their own path is selected.
+    """
     counts = Counter(_STATUS_LABELS[result.status] for result in results)
     counts.update(_REFUSAL_LABELS[r.kind] for r in refusals if r.kind in _REFUSAL_LABELS)
     counts.setdefault("reverted", 0)
@@ -330,6 +333,7 @@ def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledL
 
 
 def _render_left_alone(ref: StackRef, paths: tuple[str, ...]) -> Iterator[StyledLine]:
+    """List the undeclared values that stay, because they cannot be told from AWS defaults."""
     if paths:
         yield StyledLine(
             f"      ! {SOURCE_ADVICE[ref.source].left_alone}, so the revert LEAVES "

@@ -4,6 +4,13 @@ That file lists the ARN formats of each action, such as `arn:{p}:lambda:{r}:{a}:
 are the partition, the region, the account and a name. The kind of that ARN is `function`.
 
 An action can have formats of several kinds. A resource's own formats are those that can name it.
+
+The first source that gives an ARN is used:
+
+1. The target of an attachment, such as the queue of a queue policy.
+2. An ARN in the state that matches an own format.
+3. An own format, filled with names from the properties or the physical id.
+4. `*`, except for an IAM action or a physical id with a wildcard, which get no grant.
 """
 
 from __future__ import annotations
@@ -136,6 +143,7 @@ def _derive_arns(action: str, record: ResourceState, scope: ArnScope) -> set[str
             return set()
         return {WILDCARD}
 
+    # A tagging action lists every kind that can be tagged, but a request needs only the resource itself.
     if "tag" in action.lower():
         return resource_arns
     return resource_arns | _build_related_arns(formats, own_formats)
@@ -200,7 +208,8 @@ def _find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator
         # The ARN is that of a parent, such as the role of an inline policy.
         values = _find_names_in_properties(arn_format, record)
         yield from ((name,) for name in values)
-        # A hosted zone's ARN has its id, which a record set may name only in its physical id.
+        # Also try the physical id if no property names the parent, or if the parent is a hosted zone, whose
+        # id a record set may have only there. For IAM, only the properties count.
         if (values and ":route53:" not in arn_format) or ":iam:" in arn_format:
             return
     yield from _split_physical_id(arn_format, record)

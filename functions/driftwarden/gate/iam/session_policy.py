@@ -75,6 +75,8 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
     """
     name = record.resource_type
     extra = {*extra_actions}
+    # Indirect actions are those that a service or a Cloud Control handler calls or checks on the caller's
+    # behalf. Their resources are unknown.
     dependent = list_dependent_actions(name)
     indirect = {action for action in dependent if is_read_action(action)} | extra
     indirect.update(HANDLER_ACTIONS.get(name, ()))
@@ -88,7 +90,8 @@ def build_grants(record: ResourceState, scope: ArnScope, extra_actions: Iterable
         grants[action] = tuple(sorted(resolve_arns(action, record, scope)))
 
     if PASS_ROLE in extra:
-        # A dependent PassRole is for roles that another resource names, such as an ECS task definition.
+        # If the type declares PassRole as a dependent action, another resource names the roles, such as an
+        # ECS task definition. They are unknown here, so any role is allowed.
         roles = set()
         if PASS_ROLE not in dependent:
             roles = find_passed_roles([record.properties, record.observed or {}])

@@ -57,7 +57,7 @@ def build_plan_entries(
         for name, text in list_plan_warnings(plan)
     ]
     resources = [
-        build_entry(step, "changes", step.changes) | _list_unchanged(step, plan) for step in plan.resources
+        build_entry(step, "changes", step.changes) | _build_stays_field(step, plan) for step in plan.resources
     ]
     removals = [build_entry(entry, "items", entry.items) for entry in plan.removals]
     refused = [_build_refused_entry(entry, max_items) for entry in plan.refused]
@@ -72,8 +72,11 @@ def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> 
     fields = {"id": finding_id}
     if item.severity:
         fields["severity"] = item.severity.value
-    # A snapshot value's reason may rate the write instead, and is then among the warnings.
-    if not item.reason.startswith(SNAPSHOT_LABEL):
+    # `reason` normally says why the drift matters. If the value to write comes from the scanner's snapshot,
+    # and writing it is rated worse than the drift, `reason` describes that danger. The plan's warnings
+    # already have that text, so it is not shown as the drift.
+    reason_describes_drift = not item.reason.startswith(SNAPSHOT_LABEL)
+    if reason_describes_drift:
         fields["drift"] = shorten(item.reason, MAX_TEXT_LENGTH)
     if item.reopens_access:
         fields["reopensAccess"] = item.concern
@@ -87,10 +90,18 @@ def _build_item(item: PlanItem, finding_id: str, editors: Mapping[str, str]) -> 
     return _build_change_fields(item) | {name: text for name, text in fields.items() if text}
 
 
-def _list_unchanged(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
+def _build_stays_field(step: PlannedResource, plan: PlanContent) -> dict[str, Any]:
+    """Build `stays`, which lists the live values that a resource's update does not change, by cause.
+
+    Its published keys are:
+        preserved: Tags that an AWS service wrote.
+        leftAlone: Values that the template does not declare, and that may be AWS defaults.
+        kept: Values whose expected value is unknown, because it is masked or cannot be resolved.
+    """
     lists = {"preserved": step.preserved, "leftAlone": step.left_alone, "kept": step.kept}
     if any(entry.logical_id == step.logical_id for entry in plan.removals):
-        # The step is planned without the removals, so it lists their values too.
+        # `left_alone` was computed without the removals, so it can name a value that this plan removes. Omit
+        # the list, so that it does not promise that such a value stays.
         lists["leftAlone"] = ()
     shortened = {name: [shorten(text, MAX_NAME_LENGTH) for text in texts] for name, texts in lists.items()}
     return {"stays": {name: truncate_list(texts, _MAX_ITEMS) for name, texts in shortened.items()}}

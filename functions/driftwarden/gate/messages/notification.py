@@ -126,6 +126,8 @@ def build_approval_notification(
     lists = build_plan_entries(plan.plan, editors)
     warnings = lists.pop("warnings")
 
+    # `omitted` counts the entries that do not fit. `hidden` counts such warnings, which an approver must
+    # acknowledge by giving the complete plan id.
     def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
         payload = {
             **header,
@@ -150,13 +152,14 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
     summary = _SUBJECTS[outcome.ending]
     level = _LEVELS.get(outcome.ending, "warning")
 
+    # A request for a whole stack has no `findings`, and covers all drift. The most severe is listed first.
     requested = (outcome.scope or {}).get("findings")
-    missed = [entry for entry in remaining if requested is None or entry.id in requested]
-    if missed:
-        level = missed[0].severity
+    requested_but_open = [entry for entry in remaining if requested is None or entry.id in requested]
+    if requested_but_open:
+        level = requested_but_open[0].severity
         summary += f", {len(remaining):,} still drifted"
         if outcome.ending is RunStatus.REVERTED:
-            summary = f"{format_count(len(missed), 'finding')} left out, the rest reverted"
+            summary = f"{format_count(len(requested_but_open), 'finding')} left out, the rest reverted"
     elif remaining:
         # They have alerts of their own, so they do not make a successful revert urgent.
         summary += f", {format_count(len(remaining), 'other finding')} open"
@@ -281,6 +284,8 @@ def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> 
         return None
 
     scope = outcome.scope or {}
+    # A request for a stack is repeated whole, with the untruncated name. One for findings is narrowed to
+    # those that the rescan still found.
     if "findings" not in scope:
         scope = {**build_stack_fields(outcome.stack_id), "stack": outcome.stack, **scope}
     elif outcome.verification:

@@ -1,4 +1,8 @@
-"""Plain-text email bodies of gate notifications."""
+"""Plain-text email bodies of gate notifications.
+
+Each is rendered from the JSON payload of its notification. If that was truncated, `omitted` has the number of
+missing entries by list, and `hidden` the number of missing warnings.
+"""
 
 from __future__ import annotations
 
@@ -81,6 +85,7 @@ def render_plan(payload: dict[str, Any], *, compact: bool = False) -> Iterator[s
         yield f"... and {hidden:,} more warnings. Read the full plan, and approve with its complete plan id."
 
     yield from ("", "WHAT WILL BE WRITTEN (live -> after the revert)")
+    # Follow the payload's key order, which puts the list with the most severe finding first.
     for section in (name for name in payload if name in ("resources", "removals")):
         for entry in payload[section]:
             yield from _render_entry(entry, compact=compact)

@@ -54,6 +54,7 @@ def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | Non
 
 
 def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
+    """Return yes only if no finding contradicts the item, its old value is gone, and it was compared."""
     path: Path = item.path_segments
     if result is None or result.live is None or result.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
@@ -66,6 +67,7 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
                 cause = f"is now {format_suppression(finding.suppression)}"
             return Answer.no(f"{item.path} was not reverted: its live value {cause}")
     resource_type = result.record.resource_type
+    # For a policy with several roles, the path also names the role whose copy must be checked.
     live = result.select_copy(get_target(path)).live
     path = remove_target(path)
     if before is not ABSENT and before == get_element(resource_type, live, path):
@@ -89,8 +91,10 @@ def _contradicts(finding: Finding, path: Path, before: Any, after: Any) -> bool:
         root = replace_element(finding.resource_type, {}, outer, value)
         return get_element(finding.resource_type, root, inner)
 
+    # The finding is around the item, as `Tags` is around `Tags.team`. It counts only if it is suppressed.
     if len(finding.path) < len(path):
         return bool(finding.suppression and narrow(live, finding.path, path) != after)
-    # The plan leaves out the elements that were already suppressed.
+    # The finding is inside the item. The plan leaves out elements that were already suppressed, so it counts
+    # only if the plan meant to change this value and it is still the same.
     is_unchanged = live == narrow(before, path, finding.path)
     return bool(is_unchanged and live != narrow(after, path, finding.path))

@@ -23,7 +23,16 @@ _Item: TypeAlias = tuple[str, Path]
 def add_revert_dependencies(
     context: ComparisonContext, updates: Collection[str], put_backs: Mapping[_Item, list[_Item]]
 ) -> dict[str, ResourceState]:
-    """Return the stack's records with the order that `Recreation` declares, and put-backs before removals."""
+    """Return the stack's records with two more kinds of dependency.
+
+    An attachment waits for the resources that it needs in order to be recreated. A removal waits for its
+    put-backs: a role loses an added policy only after the deleted one that it may replace is restored.
+
+    Args:
+        context: Has the stack's records.
+        updates: Logical ids of the resources that have changes to revert.
+        put_backs: By removal, the items that must be restored first.
+    """
     records = dict(context.siblings)
     for name in records.keys() & updates:
         if rule := find_recreation(records[name].resource_type):

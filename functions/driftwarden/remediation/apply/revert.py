@@ -74,8 +74,8 @@ class Reverter:
         """Execute a plan while holding the stack lock.
 
         Resources are updated concurrently, dependencies first. A resource that changed since planning is
-        skipped, and so is a removal whose put-back failed. An interrupt waits for in-flight requests and
-        releases the lock.
+        skipped, and so is the removal of a value that may replace one which could not be put back. An
+        interrupt waits for in-flight requests and releases the lock.
 
         Args:
             plan: A plan created by this process.
@@ -119,11 +119,15 @@ class Reverter:
             )
 
             reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
-            self._settle(worker, [job for job in jobs if job.logical_id in reverted])
+            self._clear_unsettled(worker, [job for job in jobs if job.logical_id in reverted])
             return sorted(results, key=lambda result: result.logical_id)
 
-    def _settle(self, worker: RevertWorker, jobs: list[RevertJob]) -> None:
-        """Clear cdkd's marks on the unsettled properties that AWS confirms as reverted."""
+    def _clear_unsettled(self, worker: RevertWorker, jobs: list[RevertJob]) -> None:
+        """Update cdkd's state for the reverted resources.
+
+        cdkd marks the properties that a failed deploy may have changed as "unsettled". The mark is cleared
+        where a new read confirms the revert.
+        """
         scanner = worker.scanner
         state = worker.scanner.state
         settled = {}

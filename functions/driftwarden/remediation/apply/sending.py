@@ -67,6 +67,9 @@ class ConvergenceWaiter:
     ) -> RevertResult:
         """Return the final result of a write.
 
+        The first read that shows all values gives REVERTED, even if a request failed. Otherwise the last
+        successful read decides. A failed read only replaces a result that is still UNCONFIRMED.
+
         Args:
             job: The resource's job.
             verifier: Compares each read with the expected values.
@@ -88,7 +91,8 @@ class ConvergenceWaiter:
             after = run_read(read)
 
             if isinstance(after, DeletedResource):
-                if verifier.before:
+                existed_before = bool(verifier.before)
+                if existed_before:
                     result = job.build_result(RevertStatus.FAILED, "the resource was deleted")
                 else:
                     # An attachment that was just put back may not be visible yet.

@@ -1,4 +1,9 @@
-"""Check a resource's properties after a write."""
+"""Check a resource's properties after a write.
+
+Suppose that a revert sets `DelaySeconds` from 9 to 1. If a read returns 9, the difference remains, but AWS
+may only be slow. If it returns 5, the write is contradicted. If another property has changed, that is a side
+effect.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +101,8 @@ class WriteVerifier:
         left = [item for item in drift_after if item.path in self.removed and item.path not in listed]
         if not left:
             return []
-        # A removal can leave a value that differs too, such as the one from the snapshot.
+        # A removal can write a value that also differs from the baseline, such as the one from the snapshot.
+        # That difference is intended, so it does not count.
         intended = self._compare(self.baseline.values, self.desired)
         return [item for item in left if item not in intended]
 
@@ -127,6 +133,7 @@ class WriteVerifier:
 
         paths = _list_paths(remaining)
         desired = unwrap_secrets(self.desired)
+        # With no written paths to exclude, this lists every change between the two reads.
         for change in find_side_effects(self.record, self.context, self.before, after, ()):
             if not overlaps(change.path, paths):
                 continue

@@ -1,4 +1,13 @@
-"""Revert one resource: read it again, check it against the plan, update it, and verify the result."""
+"""Revert one resource: read it again, check it against the plan, update it, and verify the result.
+
+A job has a step (the changes that restore expected values), removals of undeclared values, or both. A plan
+has only redacted values, so both are planned again from the new read, and must equal the approved ones.
+
+Terms:
+    put-back: A change that restores something missing, such as a deleted policy.
+    blocked: A removal is not sent, because the put-back of what it may replace has failed.
+    withheld: A value is not sent, because a running deploy may declare it, or it has a mask or reference.
+"""
 
 from __future__ import annotations
 
@@ -81,9 +90,9 @@ class RevertWorker:
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
-        return self._record(self._try_revert(job))
+        return self._track_put_backs(self._try_revert(job))
 
-    def _record(self, result: RevertResult) -> RevertResult:
+    def _track_put_backs(self, result: RevertResult) -> RevertResult:
         self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
         return result
 
@@ -91,7 +100,7 @@ class RevertWorker:
         try:
             if self.lock:
                 self.lock.check(self.scanner.state.ref)
-            result = self._revert_owned(job)
+            result = self._revert_with_current_owners(job)
             return self._redact(self._report_overlap(result))
         except DriftwardenError as error:
             return self._redact(job.build_result(RevertStatus.FAILED, str(error)))
@@ -108,7 +117,7 @@ class RevertWorker:
             return result.add_note(RevertStatus.FAILED, overlap)
         return result
 
-    def _revert_owned(self, job: RevertJob) -> RevertResult:
+    def _revert_with_current_owners(self, job: RevertJob) -> RevertResult:
         """Check ownership again, because the stack lock does not stop other stacks from deploying."""
         context = replace(self.scanner.context, other_stacks=self.refresh_other_stacks())
         worker = replace(self, scanner=replace(self.scanner, context=context))
@@ -160,7 +169,11 @@ class RevertWorker:
         return replace(result, remaining=(*remaining, *unsent))
 
     def _apply(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
-        """Write only if the update equals the selected plan entries. The CLI and the gate both end here."""
+        """Send one update with the changes and the removed values, and then delete the added children.
+
+        Nothing is sent unless the update equals the selected plan entries. A helper that returns a
+        `RevertResult` in place of the desired values ends the job. The CLI and the gate both end here.
+        """
         selected = [item for item in scanned.differences if item.printed_path in job.paths]
         scanned = select_copies(scanned, selected)
         desired = self._resolve_step(job, scanned)
@@ -189,7 +202,8 @@ class RevertWorker:
                 RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
             )
 
-        result = self._record(self._write(job, scanned, complete, removed))
+        # A put-back in this update can fail, so check again which children may be removed.
+        result = self._track_put_backs(self._write(job, scanned, complete, removed))
         blocked = self.put_backs.find_blocked(job.logical_id)
         children = [child for child in children if child.difference.printed_path not in blocked]
         return self._remove_children(scanned, children, result)
@@ -227,6 +241,7 @@ class RevertWorker:
             return job.build_result(
                 RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
             )
+        # The whole step is as approved. If only a part of it is selected, plan that part alone.
         if planned and any(change.path_segments not in job.paths for change in job.step.changes):
             planned, refusals = plan_resource(
                 scanned, self.scanner, self.settings, job.paths, self.check_access
@@ -312,7 +327,10 @@ class RevertWorker:
         return _add_withheld(result, update.withheld)
 
     def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
-        """Return the lists that only lose elements which replace nothing and protect nothing."""
+        """Return the lists that are safe to write even after another write has failed.
+
+        They only lose elements which replace nothing and protect nothing.
+        """
         safeguards = SafeguardFinder(scanned, self.scanner)
         selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
         names = {str(item.path[0]) for item in selected}

@@ -23,6 +23,7 @@ STATE_CHANGED_REASON: Final = (
 )
 """Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
 _STATUS_ORDER: Final = tuple(RevertStatus)
+"""From best to worst."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,9 +51,9 @@ class RevertResult:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RevertJob:
-    """The step, the removal, or both for one resource.
+    """The work on one resource: its `step` restores expected values, and its `removal` drops undeclared ones.
 
-    `paths` are the printed paths of their selected items.
+    `paths` are the redacted paths of the items that were selected from the two.
     """
 
     logical_id: str

@@ -220,8 +220,8 @@ class PlannedResource(_PlanEntry):
     """A resource to revert.
 
     `properties` names the top-level properties to write. Three lists name values that stay unchanged:
-    `preserved` (tag keys written by AWS services), `left_alone` (live-only values, if there is no observed
-    baseline) and `kept` (paths with an unknown baseline value).
+    `preserved` (tag keys written by AWS services), `left_alone` (undeclared values that may be AWS
+    defaults) and `kept` (paths whose expected value is masked or unresolved).
     """
 
     properties: tuple[str, ...]
@@ -361,7 +361,7 @@ class PlanContent(ExtensibleModel, StackFieldsMixin):
 
     @property
     def put_backs(self) -> dict[tuple[str, Path], list[tuple[str, Path]]]:
-        """The `dependencies` of the plan's `PutBackTracker`. Empty in a plan loaded from storage."""
+        """By removal, the items to restore first, as (logical id, path). Empty in a stored plan."""
         return self._put_backs
 
     @property

@@ -1,4 +1,14 @@
-"""Derive the IAM actions and passed roles of an update from the requests of its dry run."""
+"""Derive the IAM actions and passed roles of an update from the requests of its dry run.
+
+An update needs three kinds of action:
+
+1. Those of its own requests.
+2. Dependent actions, which a service checks when a property is set, such as `iam:PassRole` for a role.
+3. Those that a Cloud Control handler calls with the caller's credentials.
+
+If the revert role lacks required access, the plan refuses the change. If it lacks possible access, the plan
+only warns.
+"""
 
 from __future__ import annotations
 
@@ -58,9 +68,9 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
         if PASS_ROLE in actions:
             access.roles.update(_find_indirect_roles(update, name) or ())
 
-    for name, schema in _iter_handled(update):
+    for name, schema in _iter_cloud_control_properties(update):
         writes = _select_handler_writes(schema, name)
-        access.actions.update(filter(is_read_action, _list_own(schema, schema.read_actions)))
+        access.actions.update(filter(is_read_action, _select_service_actions(schema, schema.read_actions)))
         if find_missing(writes.actions) == writes.actions:
             access.actions.update(writes.actions)
         if PASS_ROLE in schema.update_actions:
@@ -74,10 +84,15 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
 
 def list_possible_access(update: UpdateContext) -> dict[str, Access]:
     """Return, by property, the access whose need depends on something that a scan does not read."""
-    possible = {name: _select_handler_writes(schema, name).actions for name, schema in _iter_handled(update)}
+    possible = {
+        name: _select_handler_writes(schema, name).actions
+        for name, schema in _iter_cloud_control_properties(update)
+    }
     for name, actions in _iter_dependent_actions(update):
+        # KMS permissions matter only for a customer managed key.
         if not any(map(_CUSTOMER_KEY.search, iter_strings(update.desired[name]))):
             actions.difference_update([action for action in actions if action.startswith("kms:")])
+        # If the roles are known, `list_required_access` already covers passing them.
         if _find_indirect_roles(update, name) is not None:
             actions.discard(PASS_ROLE)
         possible[name] = actions
@@ -96,12 +111,13 @@ def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
     named = [
         record.properties for record in update.read_context.siblings.values() if record.physical_id in ids
     ]
+    # An instance profile passes a role that these properties do not name.
     if not named or "IamInstanceProfile" in str(named):
         return None
     return find_passed_roles(named)
 
 
-def _iter_handled(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
+def _iter_cloud_control_properties(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
     """Yield each property that a Cloud Control handler writes with the caller's credentials."""
     schema = get_schema(update.record.resource_type)
     if schema and any(request.action in CLOUD_CONTROL_WRITES for request in update.requests):
@@ -116,7 +132,7 @@ def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
     A schema lists the actions for all properties together, so they are matched by name:
     `PutProvisionedConcurrencyConfig` writes `ProvisionedConcurrencyConfig`, and `UpdateAlias` the rest.
     """
-    writes = {a for a in _list_own(schema, schema.update_actions) if not is_read_action(a)}
+    writes = {a for a in _select_service_actions(schema, schema.update_actions) if not is_read_action(a)}
     tagging = {action for action in writes if re.search("Tag|Untag", action)}
     if tagging and is_tag_property(name):
         return _HandlerWrites(tagging, sends_whole_resource=False)
@@ -142,7 +158,7 @@ def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
     return _HandlerWrites(general or (writes - tagging), sends_whole_resource=True)
 
 
-def _list_own(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
+def _select_service_actions(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
     """Select the actions of the type's own service. Those of others depend on optional features."""
     services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
     named = schema.name.split("::")[1].lower()

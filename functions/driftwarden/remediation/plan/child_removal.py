@@ -1,4 +1,9 @@
-"""Plan and carry out the removal of added policies and child resources, one at a time."""
+"""Plan and carry out the removal of added policies and child resources, one at a time.
+
+An `Addition` is a child that no stack declares, such as a subscription to a topic. Its `collection` declares
+how such children are listed and removed. `collection.removal` is either the requests to send, or a text that
+says why they are never removed.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +62,7 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
         if refusal:
             return RemovalMethod(cannot=refusal)
 
+    # Without clients this is a dry run. The request templates take their parameters from `child`.
     update = UpdateContext(read.refresh(), clients=None, desired={}, live={}, drifted=frozenset())
     update.read_context.responses["child"] = addition.child
     run = runner.run_writer(update, partial(_send_writes, removal))

@@ -38,7 +38,8 @@ def list_details(finding: Finding, accounts: Sequence[str]) -> tuple[str, ...]:
 
     texts = sorted(ranks, key=lambda text: ranks[text])
     top_rank = min(ranks.values())
-    # If no part explains the rating alone, any of them may contribute to it.
+    # A lower rank is more severe. If some parts are as severe as the whole finding, show only the worst.
+    # Otherwise any part may contribute to the rating, so none is dropped here.
     if top_rank <= finding.severity.level.rank:
         texts = [text for text in texts if ranks[text] == top_rank]
     return tuple(texts[:_MAX_DETAILS])

@@ -7,6 +7,8 @@ The severity of an item rates the drift. These describe the write that undoes it
     concern: Why the gate leaves the item out of a request for a whole stack, such as "it loses data".
     dependent: Another value that has to change together with the item.
     follow-up: A step that someone must take before the reverted value has an effect.
+
+A difference without a path stands for a deleted attachment, such as a bucket policy, which is put back whole.
 """
 
 from __future__ import annotations
@@ -59,6 +61,8 @@ from driftwarden.secrets.physical_ids import mask_physical_id
 
 _LOST_VALUE: Final = "a masked value is lost, because no copy of it is kept; save it first if it is needed"
 _LOSES_DATA: Final = Concern("it loses data")
+_ACCESS_TAG_RULE: Final = "C-TAGABAC"
+"""The severity rule for a tag on which access control or backups depend."""
 _Item = TypeVar("_Item", bound=PlanItem)
 
 
@@ -141,6 +145,7 @@ class ItemBuilder:
     ) -> PlannedRemoval:
         """Build the item for a removal. `method` must be redacted."""
         finding = self._result.redact(difference)
+        # A removal either writes an earlier or initial value, or leaves none.
         if has_replacement(difference) and not method.cannot:
             removed = difference
             shown = finding
@@ -151,7 +156,8 @@ class ItemBuilder:
         safeguards = []
         if not method.cannot:
             safeguards = self._record_risks(removed, removed.expected, dependents, removal=True)
-        if finding.severity.is_leaked_key:  # It is refused, but someone may detach it by hand.
+        # The quarantine of a leaked key is never removed. Someone may do that by hand, so show the risks.
+        if finding.severity.is_leaked_key:
             self._record_risks(removed, ABSENT, (), removal=True)
 
         shown_as_risks = {safeguard.consequence for safeguard in safeguards}
@@ -183,7 +189,11 @@ class ItemBuilder:
     def _rate_snapshot_value(
         self, difference: Difference, fields: Mapping[str, Any], *, removal: bool
     ) -> dict[str, Any]:
-        """Label a write that relies on the snapshot, and rate it as if the scanner made this edit."""
+        """Add a risk for a write whose value comes from the snapshot, and return the fields to override.
+
+        A compromised scanner could have chosen that value, so the write is rated like a manual edit. If that
+        rating is more severe than the drift's, it replaces the item's severity and reason.
+        """
         if not is_from_snapshot(self._result, difference):
             return {}
         record = self._result.record
@@ -261,6 +271,7 @@ class ItemBuilder:
     def _describe_concern(
         self, difference: Difference, safeguards: Sequence[Safeguard], dependents: Sequence[Dependent]
     ) -> dict[str, Any]:
+        """Describe one concern: the first that reopens access, or else the first of all."""
         # Only a safeguard that reopens access counts. The others can stop applying during a run, and the
         # item must then still equal the approved one.
         concerns = [Concern(item.reason, reopens_access=True) for item in safeguards if item.reopens_access]
@@ -280,12 +291,13 @@ class ItemBuilder:
         is_lost = loses_masked_value(result, difference, difference.expected)
         if is_lost or self._safeguards.list_data_losses(difference):
             yield _LOSES_DATA
-        if difference.severity and difference.severity.rule == "C-TAGABAC":
+        if difference.severity and difference.severity.rule == _ACCESS_TAG_RULE:
             yield Concern(difference.severity.reason)
 
         if difference.kind is not Kind.ADDITION or extract_statements(difference.live):
             yield from iter_concerns(difference, result.record.resource_type, result.live or {})
         elif difference.path[0] == "Members":
+            # A user was added to a group, whose policies may deny access as well as grant it.
             yield UNREAD_GROUP
         elif not (difference.severity and difference.severity.highest_level.is_at_least(SeverityLevel.HIGH)):
             # An added child that is rated high is a grant. Any other may be a limit or a schedule.

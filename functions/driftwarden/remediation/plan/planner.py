@@ -1,4 +1,11 @@
-"""Build a revert plan from a scan. All values in a plan are redacted."""
+"""Build a revert plan from a scan. All values in a plan are redacted.
+
+A requested difference becomes one of these:
+
+    change: It restores an expected value. All changes of a resource form its step.
+    removal: It takes away an undeclared value, and must be selected separately.
+    refusal: It is not reverted, and the plan says why.
+"""
 
 from __future__ import annotations
 
@@ -127,6 +134,7 @@ def plan_resource(
     baseline = result.resolved_baseline
     physical_id = scanner.resolver.redactor.redact_text(mask_physical_id(record, scanner.state.records))
     refuse = partial(build_refusal, resource, physical_id)
+    # `prepare_recreation` has given a baseline to each deleted resource that can be put back.
     if resource.outcome is Outcome.DELETED and baseline is None:
         advice = format_deletion_advice(scanner.state.ref, record.resource_type)
         return None, [refuse(RefusalKind.DELETED, f"the resource was deleted. {advice}")]
@@ -134,6 +142,7 @@ def plan_resource(
     builder = ItemBuilder(result, scanner, settings.only, settings.compare_snapshot)
     selected = _iter_selected(result, scanner, settings, paths)
     writable, by_blocker = _split_by_blocker(selected, result, scanner, builder)
+    # IAM stores a copy of an inline policy in each of its roles. Plan only for the copies to write.
     result = select_copies(result, writable)
     baseline = result.resolved_baseline
 
@@ -216,7 +225,8 @@ def _find_blocker(
             reason += f" ({describe_earlier_value(result, difference)})"
         return Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)
 
-    # A deleted attachment is checked like a removal, because an acceptance may have narrowed its grant.
+    # Taking a value away requires that the acceptances are known. So does putting back a deleted attachment
+    # (it has no path), because an accepted edit may have narrowed its grant.
     if difference.expected is ABSENT or not difference.path:
         reason = find_removal_blocker(result, scanner.state)
         if reason:

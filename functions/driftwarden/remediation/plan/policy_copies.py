@@ -1,6 +1,10 @@
 """Revert some copies of a policy that has several targets, and leave the others alone.
 
 An `AWS::IAM::Policy` with two roles has two targets. IAM stores a separate copy of the document in each role.
+
+A difference in a copy names its `target`, such as `role/web`. Any other, such as a role that lost the policy,
+has an empty one. A revert writes one document, which it builds from the first selected copy. Another copy is
+reverted with it only if it needs the same document.
 """
 
 from __future__ import annotations
@@ -51,12 +55,14 @@ def find_copy_refusal(
     """Return why a difference cannot be reverted together with the other selected ones, or ""."""
     if not result.copies:
         return ""
-    first = next((item.target for item in selected if item.target), "")
-    if not first and _find_intact_document(result) is ABSENT:
+    first_target = next((item.target for item in selected if item.target), "")
+    if not first_target and _find_intact_document(result) is ABSENT:
         return _NO_DOCUMENT
-    if difference.target in ("", first):
+    if difference.target in ("", first_target):
         return ""
-    if _get_kept_values(result, difference.target, selected) != _get_kept_values(result, first, selected):
+    if _get_kept_values(result, difference.target, selected) != _get_kept_values(
+        result, first_target, selected
+    ):
         return _NEEDS_OTHER_DOCUMENT
     return ""
 

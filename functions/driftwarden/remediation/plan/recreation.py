@@ -1,4 +1,7 @@
-"""Put back a deleted attachment, as an update of a resource that has no live properties."""
+"""Put back a deleted attachment, as an update of a resource that has no live properties.
+
+An attachment is a resource that only adds something to another one, such as a bucket policy.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +18,13 @@ from driftwarden.secrets import resolve_baseline
 def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> ResourceScanResult:
     """Give a deleted attachment its declared values as baseline. Other results are unchanged.
 
-    cdkd's capture is not used, because it can contain an edit.
+    What cdkd read after the deploy (`observed`) is not used, because it can contain a manual edit.
     """
     record = result.record
+    # A deleted resource has `live` only if it has already been prepared.
     if result.resource.outcome is not Outcome.DELETED or result.live is not None:
         return result
+    # A revert must not create what may never have been deployed.
     if not record.is_deployed.is_yes or record.is_missing:
         return result
     if not find_recreation(record.resource_type):

@@ -2,6 +2,14 @@
 
 A value that is missing from the baseline may still be needed, so removals are a separate part of the plan and
 require explicit approval.
+
+Unless it is refused, a value is removed by the first method that applies:
+
+1. An added child, such as a subscription, is deleted with a request of its own.
+2. A value whose earlier or initial value is known is overwritten with that (`ValueEdit`).
+3. Any other is taken out of its property (`RemovalEdit`). If AWS cannot unset it, its default is written.
+
+Each method is tried in a dry run. A `trial` is the live properties with the edit applied.
 """
 
 from __future__ import annotations
@@ -171,7 +179,10 @@ class _RemovalPlanner:
         return ResolvedRemoval(removal=removal, edits=self.edits, risks=builder.risks)
 
     def _refuse_combinations(self, paths: Sequence[Path]) -> dict[Path, RemovalMethod]:
-        """Keep the values that can be removed alone but not with the others, such as the last egress rule."""
+        """Refuse removals, last first, until the rest can be applied together.
+
+        For example, each of two egress rules can be removed, but not both.
+        """
         refused = {}
         while len(paths) > 1:
             _, run = self._simulate(*(self.edits[path] for path in paths))
@@ -225,6 +236,7 @@ class _RemovalPlanner:
         if is_tag_property(prop.name):
             removed = _drop_service_tags(removed, self.record)
         edit = RemovalEdit(change.path, removed)
+        # A key-value attribute cannot be unset, so it gets its default.
         if prop.declared_kind is ComparisonKind.ATTRIBUTES:
             initial = index_entries(prop.get_default(resource=self.live))
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
@@ -257,6 +269,7 @@ class _RemovalPlanner:
         run: DryRun,
         how: str,
     ) -> RemovalMethod:
+        """Store an edit and its dependent changes, and return the redacted method or refusal."""
         prop = get_property(self.record.resource_type, change.path)
         self.edits[change.printed_path] = edit
         redact = self.baseline.redactor.redact_text
@@ -292,7 +305,10 @@ class _RemovalPlanner:
         return ""
 
     def _find_held_data(self, change: Difference, trial: DesiredProperties) -> str:
-        """Refuse to delete a store of data, such as an index. A retention period has a safeguard instead."""
+        """Refuse to delete a store of data, such as an index.
+
+        A number, such as a retention period, is not refused here. It must be selected by its path instead.
+        """
         lost = list_data_losses(self.record, trial, self.live)
         if lost and parse_number(change.live) is None:
             return f"it holds data: {lost[0]}"

@@ -1,4 +1,12 @@
-"""The warnings at the top of a revert plan."""
+"""The warnings at the top of a revert plan.
+
+They are listed in this order:
+
+1. Risks, which have a severity: `[HIGH] if Policies.deny is removed: ...`.
+2. The warnings of each resource's update (its step), unless a risk says the same.
+3. The warnings of removals, unless one of the above says the same.
+4. Follow-ups: what someone must do before the revert takes effect.
+"""
 
 from __future__ import annotations
 
@@ -37,24 +45,30 @@ def list_plan_warnings(plan: PlanContent, *, removals: bool = True) -> list[tupl
         _path, _, text = warning.partition(": ")
         return (logical_id, text) in risk_reasons
 
-    of_steps: dict[tuple[str, str], None] = {}
+    step_warnings: dict[tuple[str, str], None] = {}
     for step in plan.resources:
         for text in step.warnings:
             if not repeats_risk(step.logical_id, text):
-                of_steps[step.logical_id, text] = None
+                step_warnings[step.logical_id, text] = None
 
-    of_removals = []
+    removal_warnings = []
     if removals:
         for warning, path in _iter_removal_warnings(plan):
-            repeats_step = (warning.logical_id, warning.text) in of_steps
+            repeats_step = (warning.logical_id, warning.text) in step_warnings
             if not repeats_step and not repeats_risk(warning.logical_id, warning.text):
-                of_removals.append((warning, path))
+                removal_warnings.append((warning, path))
 
-    of_risks = _iter_risk_warnings(plan, risks)
-    return [*_group(of_risks), *of_steps, *_group(of_removals), *_list_follow_ups(plan, removals=removals)]
+    risk_warnings = _iter_risk_warnings(plan, risks)
+    return [
+        *_group(risk_warnings),
+        *step_warnings,
+        *_group(removal_warnings),
+        *_list_follow_ups(plan, removals=removals),
+    ]
 
 
 def _iter_risk_warnings(plan: PlanContent, risks: Iterable[PlanRisk]) -> Iterator[tuple[_Warning, str]]:
+    # A removal with a `to` value overwrites the live one, so its warning says "reverted".
     removed: set[tuple[str, str]] = set()
     for entry in plan.removals:
         removed.update((entry.logical_id, item.path) for item in entry.items if item.to is None)

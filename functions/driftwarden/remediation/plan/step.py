@@ -1,6 +1,12 @@
 """Plan the step of one resource: the update that restores its selected values.
 
 A top-level property that cannot be written becomes a refusal, and the others are still reverted.
+
+Terms:
+    baseline: The expected values, from the template or from a capture (a read just after the deploy).
+    snapshot: The scanner's record of undeclared values. It supplies expected values that the baseline lacks.
+    recreation: The step puts back a deleted attachment, such as a bucket policy.
+    blocker: Why one top-level property cannot be written. The plan shows it as a refusal.
 """
 
 from __future__ import annotations
@@ -90,14 +96,17 @@ class StepPlanner:
         _, expected = apply_controllers(self.record, baseline.values, self.live, self.context)
         recorded_keys = expected.keys() | self.record.properties.keys()
         paths = [item.path for item in from_baseline if item.path[0] in recorded_keys]
-        self.unrecorded = [item.printed_path for item in from_baseline if item.path[0] not in recorded_keys]
+        self.paths_without_baseline = [
+            item.printed_path for item in from_baseline if item.path[0] not in recorded_keys
+        ]
         self.desired = self._build_desired(paths, from_snapshot)
-        self.refused = {
+        self.blockers = {
             name: Blocker(RefusalKind.UNRESOLVABLE, text) for name, text in self.desired.refused.items()
         }
 
     def _build_desired(self, paths: list[Path], from_snapshot: list[Difference]) -> DesiredProperties:
-        # Only a difference in one copy of a policy has a target.
+        # Suppressed values stay as they are. A policy has one copy per target, such as a role, so only the
+        # suppressions in the selected copies count. All other differences have the target "".
         targets = {"", *(item.target for item in self.differences)}
         ignored = frozenset(
             item.path for item in self.result.differences if item.suppression and item.target in targets
@@ -112,7 +121,11 @@ class StepPlanner:
         return desired
 
     def plan(self, runner: DryRunner) -> ResourcePlan:
-        """Leave out each property that cannot be written, and build a step from the others."""
+        """Leave out each property that cannot be written, and build a step from the others.
+
+        The declared preconditions are checked first, and then the requests in a dry run. There is no step if
+        no property remains, or if a masked value would be lost.
+        """
         if not self.is_recreation:
             self._exclude(preconditions.find_blockers(self.record, self.desired, self.live, self.context))
         if reason := self._explain_lost_masks():
@@ -120,46 +133,46 @@ class StepPlanner:
 
         if not self.is_recreation:
             self._exclude(runner.find_blockers(self.desired))
-        elif not self.refused:
+        elif not self.blockers:
             blocker = runner.run(self.desired).blocker
             if blocker:
                 self._exclude(dict.fromkeys(self.desired.drifted, blocker))
 
         # A deleted attachment is put back with all its properties, or not at all.
-        is_partial_recreation = self.is_recreation and bool(self.refused)
+        is_partial_recreation = self.is_recreation and bool(self.blockers)
         if self.desired.drifted and not is_partial_recreation:
             step = self._build_step(runner.run(self.desired).warnings)
             return step, list(self._iter_property_refusals())
 
-        if not self.refused:
+        if not self.blockers:
             return None, [self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())]
         # Report one refusal with all reasons, under the kind with the highest priority.
-        kind = min((kind for kind, _ in self.refused.values()), key=_REFUSAL_PRIORITY.index)
-        return None, [self._refuse(kind, _join_reasons(self.refused.values()))]
+        kind = min((kind for kind, _ in self.blockers.values()), key=_REFUSAL_PRIORITY.index)
+        return None, [self._refuse(kind, _join_reasons(self.blockers.values()))]
 
     def _explain_lost_masks(self) -> str:
         """Return why a mask without a live value blocks the whole resource, as it does in cdkd, or ""."""
         return _join_reasons(
-            self.refused[str(path[0])]
+            self.blockers[str(path[0])]
             for path in self.desired.unrecoverable
             if get_nested_value(self.baseline.display_values, path) == MASK
         )
 
     def _exclude(self, blockers: dict[str, Blocker]) -> None:
-        self.refused |= blockers
-        self.desired = exclude_properties(self.desired, self.refused, self.live)
+        self.blockers |= blockers
+        self.desired = exclude_properties(self.desired, self.blockers, self.live)
 
     def _iter_property_refusals(self) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
-            names = frozenset(name for name, blocker in self.refused.items() if blocker.kind is kind)
+            names = frozenset(name for name, blocker in self.blockers.items() if blocker.kind is kind)
             if names:
-                yield self._refuse(kind, _join_reasons(self.refused[name] for name in sorted(names)), names)
+                yield self._refuse(kind, _join_reasons(self.blockers[name] for name in sorted(names)), names)
 
     def _build_step(self, warnings: Iterable[str]) -> ResolvedStep:
         desired = self.desired
         written = list_written_paths(self.record, self.live, desired.values)
         reverted = tuple(item for item in self.differences if overlaps(item.path, written))
-        kept = [*map(self.baseline.redactor.redact_path, desired.kept), *self.unrecorded]
+        kept = [*map(self.baseline.redactor.redact_path, desired.unknown_paths), *self.paths_without_baseline]
         complete = add_dependents(self.record.resource_type, desired, self.live)
 
         changes = []
@@ -173,8 +186,8 @@ class StepPlanner:
             physical_id=self.physical_id,
             properties=tuple(sorted(desired.drifted | (complete.desired.drifted - complete.omitted))),
             changes=sort_by_severity(changes),
-            preserved=self._redact_all(desired.preserved),
-            left_alone=self._redact_all(desired.left_alone),
+            preserved=self._redact_all(desired.service_tags),
+            left_alone=self._redact_all(desired.possible_defaults),
             kept=self._redact_all(map(format_path, kept)),
             warnings=self._redact_all((*self._iter_warnings(reverted, complete.desired), *warnings)),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
@@ -195,12 +208,14 @@ class StepPlanner:
                 yield f"{path}: template mismatch; a deploy left this value in place"
 
     def _explain_empty_update(self) -> str:
-        if self.desired.left_alone:
+        if self.desired.possible_defaults:
             return (
                 "only values that the template does not declare differ, and without a snapshot or capture "
                 "they cannot be distinguished from AWS defaults; remove them by hand or accept them"
             )
-        if self.desired.kept or any(MASK in iter_strings(item.expected) for item in self.differences):
+        if self.desired.unknown_paths or any(
+            MASK in iter_strings(item.expected) for item in self.differences
+        ):
             return "every drifted value is recorded as a mask or an unresolvable reference"
         return (
             "undeclared values are not removed by default; use --remove-undeclared, add them to the "
@@ -208,9 +223,10 @@ class StepPlanner:
         )
 
     def _refuse(self, kind: RefusalKind, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
+        """Build a refusal for the top-level properties `keys`, or by default for all selected ones."""
         refused = [item for item in self.differences if keys is None or item.path[0] in keys]
         changes = self.builder.build_refused(refused)
-        left_alone = self._redact_all(self.desired.left_alone)
+        left_alone = self._redact_all(self.desired.possible_defaults)
         return build_refusal(
             self.result.resource, self.physical_id, kind, self._redact(reason), changes, left_alone
         )

@@ -2,6 +2,9 @@
 
 An import records a template without applying it, so it needs no right to change the resource. Source:
 https://docs.aws.amazon.com/AWSCloudFormation/latest/UserGuide/resource-import.html
+
+For example, someone imports a role with a template that adds an admin policy. A scan reports the policy as
+missing, and a revert would attach it. So the stack's events must show that a deploy applied the value.
 """
 
 from __future__ import annotations
@@ -65,7 +68,8 @@ def _iter_own_origins(record: ResourceState, write: Difference) -> Iterator[_Ori
         yield record, write.path
         return
 
-    # An import confirms the identifier of a deleted attachment, and nothing else.
+    # Without a path, a deleted attachment is put back. An import confirms only its identifier, so check the
+    # other properties, or all of them if there are no others.
     unconfirmed = set(record.properties)
     if schema := get_schema(record.resource_type):
         unconfirmed.difference_update(schema.identifier)
@@ -76,7 +80,11 @@ def _iter_own_origins(record: ResourceState, write: Difference) -> Iterator[_Ori
 def _iter_attribute_origins(
     scanner: ResourceScanner, record: ResourceState, write: Difference
 ) -> Iterator[_Origin]:
-    """`Fn::GetAtt` can resolve to what another resource declares but does not have, such as a `CidrBlock`."""
+    """Yield the properties of possibly imported resources from which the write takes a value.
+
+    `Fn::GetAtt` can resolve to what another resource declares but does not have, such as a `CidrBlock`. A
+    value that its physical id or a live read confirms needs no further check.
+    """
     added = {*iter_strings(write.expected)} - {*iter_strings(write.live)}
     records = scanner.state.records
     for other in filter(None, map(records.get, record.dependencies)):
@@ -90,9 +98,14 @@ def _iter_attribute_origins(
 
 
 def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, live: Any) -> bool:
-    """Search the resource's versions, newest first, for its creation or for an update of the value."""
+    """Search the resource's versions, newest first, for its creation or for an update of the value.
+
+    A version is the properties in one stack event, or ABSENT for the time before CloudFormation created the
+    resource. An older version with another value shows that an update sent the latest one. In a list, each
+    element to restore must be missing from some older version.
+    """
     latest: Properties | None = None
-    pending: list[Any] = []
+    unproven_elements: list[Any] = []
     for index, version in enumerate(scanner.state.iter_versions(record.logical_id)):
         if version is ABSENT:
             return True
@@ -103,10 +116,10 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, l
         elements = list_or_empty(get_element(record.resource_type, version, path))
         if index == 0:
             latest = version
-            pending = [item for item in elements if item not in list_or_empty(live)]
+            unproven_elements = [item for item in elements if item not in list_or_empty(live)]
         elif latest is not None and _is_changed(scanner, record, path, version, latest):
-            pending = [item for item in pending if item in elements]
-            if not pending:
+            unproven_elements = [item for item in unproven_elements if item in elements]
+            if not unproven_elements:
                 return True
     return False
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
@@ -29,6 +29,9 @@ from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Prop, ResourceType, Write
 from driftwarden.resources.spec.warnings import RevertWarning
+
+_STYLES_THAT_SEND_ALL: Final = frozenset({"whole", "put"})
+"""The styles of a `Write` whose request also has the properties that did not drift."""
 
 
 def find_blockers(
@@ -65,6 +68,7 @@ def _find_unreadable(
 ) -> dict[str, Blocker]:
     """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
     blockers = {}
+    # A gap is a declared value that was not compared. Only those that the reader does not support matter.
     for gap in find_gaps(record, live):
         if gap.reason != UNSUPPORTED_REASON:
             continue
@@ -80,10 +84,11 @@ def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
     if path[0] == name or uses_cloud_control(record, name):
         return True
 
-    # A request that overwrites several properties may reset the new ones too.
+    # A request that overwrites several properties may also reset an unreadable one, or an unreadable field
+    # inside one of them.
     spec = select_writer(record, name)
     for write in spec.writes:
-        if isinstance(write, Write) and write.style in {"whole", "put"}:
+        if isinstance(write, Write) and write.style in _STYLES_THAT_SEND_ALL:
             names = {key.partition(".")[0] for key in get_written_properties(spec, write)}
             is_sent_with_others = {name} < names
             if is_sent_with_others and (len(path) == 1 or path[0] in names):
@@ -109,6 +114,7 @@ def _find_refused(
     """Find properties that AWS may be able to update but that are unsafe to revert."""
     blockers = {}
     warnings = list(_iter_applicable(record, lambda prop: prop.refuse, desired, live))
+    # Reversed, so that a property's first declared refusal overwrites its others.
     for path, text in reversed(warnings):
         blockers[path.partition(".")[0]] = Blocker(RefusalKind.REFUSED, f"{path}: {text}")
     for pattern in get_autoscaled_paths(record, context):
@@ -141,7 +147,7 @@ def _is_one_request(write: AnyWrite) -> bool:
     if isinstance(write, CustomWrite):
         return not write.writes_all_properties
     return isinstance(write, Write) and (
-        write.style in {"whole", "put"} or write.finalize_request is not None
+        write.style in _STYLES_THAT_SEND_ALL or write.finalize_request is not None
     )
 
 
@@ -221,6 +227,7 @@ def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) 
 def _changes_scaled_value(
     desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
 ) -> bool:
+    """Return whether the revert changes an autoscaled value. `*` in `pattern` is a DynamoDB index."""
     target = dict(_iter_values(desired, pattern, ()))
     current = dict(_iter_values(live, pattern, ()))
     return any(

@@ -1,6 +1,12 @@
 """Find the removals that must wait for a put-back, because what they remove may be its replacement.
 
 For example, a role's policy `app` is deleted and `fix` is added. If `app` cannot be put back, `fix` stays.
+
+A put-back is a plan item that restores something missing. Here, every other item counts as a removal. A
+removal waits for a put-back if both have the same policy effect (`Allow` or `Deny`), and either:
+
+1. They change the same list, or lists that can replace each other, such as inline and managed policies.
+2. The value that the put-back overwrites still refers to the removed child.
 """
 
 from __future__ import annotations
@@ -30,6 +36,8 @@ _AWS_GRANT: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quaranti
 
 @dataclass(frozen=True)
 class _Change:
+    """A plan item with its resource. The path is empty if the whole resource is put back."""
+
     record: ResourceState
     path: Path
     before: Any
@@ -40,13 +48,13 @@ class _Change:
         return self.record.logical_id, self.path
 
     @property
-    def name(self) -> str:
+    def property_name(self) -> str:
         if not self.path:
             return ""
         return str(self.path[0])
 
     @cached_property
-    def restored(self) -> set[str]:
+    def restored_effects(self) -> set[str]:
         """The policy effects, `Allow` or `Deny`, that it brings back. A removal has none."""
         return _list_effects(self.after, self.before)
 
@@ -54,7 +62,7 @@ class _Change:
     def is_attachment(self) -> bool:
         """Whether it changes what the resource gives to another one, and not only a setting."""
         declaration = get_declaration(self.record.resource_type)
-        if declaration and self.name in declaration.located_by:
+        if declaration and self.property_name in declaration.located_by:
             return True  # These are its targets, such as the `Roles` of an inline policy.
         prop = get_property(self.record.resource_type, self.path[:1])
         return not self.path or prop.declaration.detachable or bool(extract_statements(self.after))
@@ -78,13 +86,18 @@ class PutBackTracker:
         for name, item in (*items, *unwritten):
             if record := context.siblings.get(name):
                 changes.append(_Change(record, item.path_segments, item.live, item.recorded))
-        changes = [change for change in changes if not is_tag_property(change.name)]
+        changes = [change for change in changes if not is_tag_property(change.property_name)]
         self.dependencies = {
-            change.key: self._find_replaced(change, changes) for change in changes if not change.restored
+            change.key: self._find_replaced(change, changes)
+            for change in changes
+            if not change.restored_effects
         }
 
     def record(self, logical_id: str, status: RevertStatus, remaining: Collection[Path]) -> None:
-        """Record a resource's result. A put-back has succeeded only if a read confirmed it."""
+        """Record a resource's result. A put-back has succeeded only if a read confirmed it.
+
+        `remaining` has the paths that still differ. If a failed result has none, all its put-backs failed.
+        """
         if status is RevertStatus.REVERTED:
             return
         for put_backs in self.dependencies.values():
@@ -109,7 +122,7 @@ class PutBackTracker:
     def _find_replaced(self, removal: _Change, changes: list[_Change]) -> list[tuple[str, Path]]:
         """Return the put-backs of the values that the removed value may have replaced."""
         removed = _list_effects(removal.before, removal.after)
-        candidates = [change for change in changes if change.restored & removed]
+        candidates = [change for change in changes if change.restored_effects & removed]
         if not candidates:
             return []
 
@@ -124,14 +137,14 @@ class PutBackTracker:
 
     def _restores_element(self, change: _Change, parent: ResourceState, names: Collection[str]) -> bool:
         if change.record is parent:
-            return change.name in names
+            return change.property_name in names
         return change.is_attachment and self._adds_to(change.record, parent, names)
 
     def _iter_lists(self, removal: _Change) -> Iterator[tuple[ResourceState, Collection[str]]]:
         """Yield each resource that loses something, with the names of the lists that could replace it."""
         record = removal.record
-        alternatives = (names for names in _list_alternatives(record) if removal.name in names)
-        yield record, next(alternatives, (removal.name,))
+        alternatives = (names for names in _list_alternatives(record) if removal.property_name in names)
+        yield record, next(alternatives, (removal.property_name,))
 
         # If a policy loses statements, so do its principals.
         if extract_statements(removal.after):

@@ -3,7 +3,8 @@
 For example, someone adds a `Deny` statement to a role during an incident. A bulk revert, which selects a
 whole stack or resource, keeps that statement. Its `Safeguard` says why.
 
-An intruder can imitate every marker here. That only keeps a finding out of a bulk revert; it never hides one.
+An intruder can imitate what these rules look for, such as a `managed-by` tag. That only keeps a finding out
+of a bulk revert; it never hides one.
 """
 
 from __future__ import annotations
@@ -78,15 +79,15 @@ _REPLACES: Final = Safeguard(
     SeverityLevel.HIGH,
     "the stack may be left with neither it nor the declared resource",
 )
-_MARKED: Final = Safeguard(
+_HAS_TOOL_MARKER: Final = Safeguard(
     "it is marked as another tool's", SeverityLevel.MEDIUM, "the tool that added it may fail or add it again"
 )
-_MANAGED: Final = Safeguard(
+_LEFT_TO_TOOL_ROLE: Final = Safeguard(
     "an ignore rule leaves this path to a tool's role",
     SeverityLevel.MEDIUM,
     "the deployed value is restored, which may be older than the tool's last one",
 )
-_UNVERIFIED: Final = Safeguard(
+_UNKNOWN_OWNER: Final = Safeguard(
     "ownership could not be checked", SeverityLevel.MEDIUM, "another stack may declare it and stop working"
 )
 _ACCEPTED: Final = Safeguard(
@@ -96,7 +97,7 @@ _ACCEPTED: Final = Safeguard(
 )
 
 
-_GRANT: Final = Safeguard(
+_RESTORES_GRANT: Final = Safeguard(
     "its deletion may have been incident response",
     SeverityLevel.HIGH,
     "the access that it grants is possible again",
@@ -107,7 +108,7 @@ _INITIAL: Final = Safeguard(
     SeverityLevel.MEDIUM,
     "AWS's initial value is written, which may not be the value from before the change",
 )
-_DAMAGED: Final = Safeguard(
+_LOSSY_TEXT: Final = Safeguard(
     "its `?` may stand for a non-ASCII character that CloudFormation does not return",
     SeverityLevel.MEDIUM,
     "a `?` is written where your template may have a non-ASCII character",
@@ -144,11 +145,11 @@ class SafeguardFinder:
         if self._undoes_accepted_change(difference):
             found.append(_ACCEPTED)
         if difference.trusted_roles:
-            found.append(_MANAGED)
+            found.append(_LEFT_TO_TOOL_ROLE)
         if self._writes_damaged_text(difference):
-            found.append(_DAMAGED)
+            found.append(_LOSSY_TEXT)
         if _is_detached(difference) and _is_grant(self._result.record):
-            found.append(_GRANT)
+            found.append(_RESTORES_GRANT)
         if note := self._custom_resources.describe(self._result.record):
             found.append(
                 Safeguard(note, SeverityLevel.HIGH, f"{note}, so a part of the deploy may be undone")
@@ -174,7 +175,7 @@ class SafeguardFinder:
         return list_data_losses(record, desired, live)
 
     def _undoes_accepted_change(self, difference: Difference) -> bool:
-        """A plain revert of a cdkd stack writes the capture, which can be the accepted value."""
+        """Return whether the path was accepted with another value than the one that the revert writes."""
         return any(
             overlaps(difference.printed_path or difference.path, [item.path])
             and unwrap_pair(item.value) != unwrap_pair(difference.expected)
@@ -198,26 +199,28 @@ class SafeguardFinder:
         return may_be_damaged(written, difference.live)
 
     def _iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against losing the live value, in order of precedence. Only one is used."""
         name = ".".join(map(str, difference.path))
         live = list(_iter_fields(difference.live, name))
         expected = list(_iter_fields(difference.expected, name))
 
-        if _loses_denial(difference.live, difference.expected) or _loses(_DENIAL, live, expected):
+        if _loses_denial(difference.live, difference.expected) or _loses_match(_DENIAL, live, expected):
             yield _DENIES
-        # While a deployment may declare the value, the revert keeps it even if it is selected.
+        # `is_foreign` says whether another stack declares the value. If the answer waits for a running
+        # deploy, no safeguard is needed, because the revert then keeps even a selected value.
         if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
-            yield _UNVERIFIED
+            yield _UNKNOWN_OWNER
         if difference.kind is Kind.ADDITION:
             yield from self._check_child(difference)
         elif difference.expected is ABSENT:
             yield from self._check_attachment(difference)
         if difference.expected is ABSENT and self._replaces_deleted_target(difference):
             yield _REPLACES
-        yield from self._check_declaration(difference)
-        if _loses(_TOOL_MARKER, live, expected):
-            yield _MARKED
+        yield from self._check_declared_warning(difference)
+        if _loses_match(_TOOL_MARKER, live, expected):
+            yield _HAS_TOOL_MARKER
 
-    def _check_declaration(self, difference: Difference) -> Iterator[Safeguard]:
+    def _check_declared_warning(self, difference: Difference) -> Iterator[Safeguard]:
         resource_type = self._result.record.resource_type
         live = self._result.live or {}
         name = str(difference.path[0])
@@ -229,6 +232,7 @@ class SafeguardFinder:
                 yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
 
     def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against deleting an added child, such as a subscription."""
         if (children := self._result.children) is None:
             return
         collection = children.additions[difference.path].collection
@@ -248,6 +252,7 @@ class SafeguardFinder:
             yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
 
     def _check_attachment(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against removing an extra value, such as a policy attached to a role."""
         record = self._result.record
         live = self._result.live or {}
         context = self._scanner.context
@@ -256,6 +261,7 @@ class SafeguardFinder:
             yield _DENIES  # The resource is the policy, and the element is a principal.
         if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
             yield from self._check_managed_policy(difference.live)
+        # The rest applies only to lists to which other resources of the stack add elements.
         if prop.pattern not in prop.rules.owned_by:
             return
 
@@ -317,7 +323,7 @@ def _build_initial_safeguard(difference: Difference) -> Safeguard:
     name = format_path(difference.path)
     before = list(_iter_fields(difference.live, name))
     after = list(_iter_fields(difference.expected, name))
-    if _loses(_DENIAL, after, before):
+    if _loses_match(_DENIAL, after, before):
         # The initial value blocks more, as Block Public Access does. A warning is enough for that.
         return replace(_INITIAL, reason="")
     return _INITIAL
@@ -357,7 +363,7 @@ def _has_counterpart(statement: Mapping[str, Any], others: list[Mapping[str, Any
     return any(statement[name] == other.get(name) for other in others for name in names)
 
 
-def _loses(pattern: re.Pattern[str], live: list[str], expected: list[str]) -> bool:
+def _loses_match(pattern: re.Pattern[str], live: list[str], expected: list[str]) -> bool:
     """Return whether fewer fields match afterwards. Restoring the value of a declared field loses none."""
     before = list(filter(pattern.search, live))
     after = list(filter(pattern.search, expected))

@@ -1,6 +1,11 @@
 """Limit what a snapshot can make a revert write. Scanners write snapshots, so their content is untrusted.
 
 A difference comes from the snapshot if the comparison without the snapshot lacks it, whatever its `source`.
+
+A snapshot records the values that the template omits. For example, it may make a revert set an undeclared
+`DelaySeconds` back to 5. It may not supply a role ARN or a policy, with which a compromised scanner could
+give itself access. The initial value is the one that AWS sets on creation. It comes from the type's
+declaration, so it is trusted.
 """
 
 from __future__ import annotations
@@ -45,12 +50,16 @@ def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool
         return False
 
     expected = difference.expected
+    # The planner, not the scan, fills in an initial value or the properties of a deleted resource. So look
+    # for the difference as the scan reported it.
     if is_initial(difference) or not difference.path:
         expected = ABSENT
 
     for other in result.without_snapshot:
         if other.suppression or (other.path, other.expected) != (difference.path, expected):
             continue
+        # With no expected value, the kinds must match too, because the kind decides whether this is a removal
+        # that needs separate approval.
         if other.kind is difference.kind or other.expected is not ABSENT:
             return False
     return True
@@ -68,7 +77,8 @@ def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
     for length in range(len(path), 0, -1):
         parent = path[:length]
         prop = get_property(record.resource_type, parent)
-        # The fields that a declared object omits need not start as they do without it.
+        # An initial value describes an object that the template omits entirely, so skip a declared one.
+        # Key-value pairs are independent of each other, so theirs always applies.
         is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
         if is_omitted and prop.declaration.initial_value is not ABSENT:
             initial = replace_value({}, parent, prop.get_default(resource=result.live))
@@ -122,6 +132,7 @@ def _may_write(result: ResourceScanResult, scanner: ResourceScanner, difference:
 
 
 def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> bool:
+    """Apply the write to its top-level property, and check the result against the template."""
     record = result.record
     live = result.live or {}
     name = str(item.path[0])
@@ -140,7 +151,16 @@ def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner,
 
 
 def _is_allowed(prop: PropertyContext, live: Any, value: Any, declared: Sequence[Any]) -> bool:
-    """Return whether `value` may replace `live`. `declared` are the template's values that can apply here."""
+    """Return whether `value` may replace `live`. `declared` are the template's values that can apply here.
+
+    The first rule that applies decides:
+
+    1. The live value and the template's own value are allowed.
+    2. A removal is allowed if the template declares nothing here.
+    3. A policy, a document or a free-form map (`prop.free`) may not change.
+    4. A map or list is allowed if each of its parts is.
+    5. A scalar must be undeclared, and a boolean, a number or one of the schema's enum values.
+    """
     if value == live or list(declared) == [value]:
         return True
     if is_unset(value):

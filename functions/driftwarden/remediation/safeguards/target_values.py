@@ -1,7 +1,13 @@
-"""Choose the value that a revert writes.
+"""Choose the target of a difference: the value that a revert writes.
 
-That is the declared value, else the snapshot's within the limits of `snapshot_values.py`, else
-AWS's initial value. If a snapshot has an earlier value that may not be written, nothing is.
+The first that exists is used:
+
+1. The value that the template declares.
+2. The earlier value in the scanner's snapshot. If a snapshot is not trusted to supply it, nothing is written.
+3. The initial value, which AWS sets when it creates the resource.
+
+For example, an undeclared `DelaySeconds` of 9 goes back to 5 if the snapshot has that. An undeclared value
+without a target is removed.
 """
 
 from __future__ import annotations
@@ -67,11 +73,13 @@ def _choose_initial_value(result: ResourceScanResult, item: Difference) -> Diffe
 
 
 def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
+    """Return a change that only the snapshot shows as revertible, or unchanged if it may not be undone."""
     if not result.may_restore(item):
         return item
     resource_type = result.record.resource_type
     parent = item.path[:-1]
     live = get_element(resource_type, result.live, item.path)
+    # A snapshot has only a hash of a secret, which never equals the live value.
     if live != item.live and not is_hashed(item.live):
         return item  # Other resources declare a part of the value.
 

@@ -1,4 +1,9 @@
-"""Apply a type's dependencies: the fields that must change together with the reverted ones."""
+"""Apply a type's dependencies: the fields that must change together with the reverted ones.
+
+For example, a revert turns a feature off, and AWS rejects a request that still has the settings of that
+feature. A `Dependency` declares this rule. The removal of each setting is a `Dependent`, which the plan shows
+with the item that causes it.
+"""
 
 from __future__ import annotations
 
@@ -90,13 +95,17 @@ def add_dependents(resource_type: str, desired: DesiredProperties, live: Propert
         causes = _find_causes(dependency, update, reverted, live)
         if causes and dependency.is_triggered_by(update.desired.values, live):
             for dotted in dependency.paths:
-                _apply(update, dependency, _split(dotted), causes, live)
+                _add_dependent(update, dependency, _split(dotted), causes, live)
     return update
 
 
 def _find_causes(
     dependency: Dependency, update: CompleteUpdate, reverted: list[Path], live: Properties
 ) -> tuple[Path, ...]:
+    """Return the reverted paths that change a field in `dependency.on`, directly or through a dependent.
+
+    A dependency that names no such field reacts to every change.
+    """
     if not dependency.on:
         return tuple(reverted)
     changed = [
@@ -109,9 +118,10 @@ def _find_causes(
     return tuple(causes)
 
 
-def _apply(
+def _add_dependent(
     update: CompleteUpdate, dependency: Dependency, path: Path, causes: tuple[Path, ...], live: Properties
 ) -> None:
+    """Change one dependent field, unless an earlier dependency or the revert itself already sets it."""
     desired = update.desired
     value = dependency.value
     if callable(value):
@@ -122,9 +132,10 @@ def _apply(
     is_repeated = any(dependent.path == path for dependent in update.dependents)
     if is_repeated or (planned != before and not is_unset(planned)):
         return
+    # The request leaves out a field that is removed, or that AWS sets itself.
     if value is ABSENT or dependency.is_automatic:
         update.omitted |= {".".join(map(str, path))}
-    # A field that is not set conflicts with nothing.
+    # No change is needed if the field has the required value, or has none that could conflict.
     if planned == value or is_unset(planned):
         return
     update.dependents.append(

@@ -1,6 +1,8 @@
 """Compute a resource's properties after a revert by merging drifted baseline values into the live ones.
 
-Equivalent values keep their live representation. Reads no live resources.
+The baseline has the expected values. For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A
+revert of the path `A` gives `{A: 1, B: 9}`. Equivalent values keep their live representation. Nothing is read
+from AWS.
 """
 
 from __future__ import annotations
@@ -30,18 +32,18 @@ class DesiredProperties:
     Attributes:
         values: The properties, including resolved secrets.
         drifted: Names of the top-level properties to write.
-        preserved: Tag keys written by AWS services.
-        left_alone: Live-only values that are kept because there is no observed baseline.
-        kept: Paths that keep their live value because the baseline value is masked or unresolved.
+        service_tags: Tag keys written by AWS services.
+        possible_defaults: Paths of the live-only values that stay, because they may be AWS defaults.
+        unknown_paths: Paths that keep their live value because the expected one is masked or unresolved.
         unrecoverable: Masked or unresolved paths that have no live value either.
         refused: Reason, by top-level name, for each property whose write would lose or corrupt a secret.
     """
 
     values: dict[str, Any] = field(default_factory=dict, repr=False)
     drifted: frozenset[str] = frozenset()
-    preserved: list[str] = field(default_factory=list)
-    left_alone: list[str] = field(default_factory=list)
-    kept: list[Path] = field(default_factory=list)
+    service_tags: list[str] = field(default_factory=list)
+    possible_defaults: list[str] = field(default_factory=list)
+    unknown_paths: list[Path] = field(default_factory=list)
     unrecoverable: list[Path] = field(default_factory=list)
     refused: dict[str, str] = field(default_factory=dict)
 
@@ -58,13 +60,14 @@ def build_desired(
 ) -> DesiredProperties:
     """Build the desired properties. Only `paths` are reverted; `ignored` paths keep their live value.
 
-    With `strict`, live-only list elements are dropped even if there is no observed baseline.
+    With `strict`, live-only list elements are dropped even if the baseline is only a template.
     """
     record, expected = apply_controllers(record, baseline.values, live, context)
     baseline = replace(baseline, values=expected)
     merger = BaselineMerger(record, baseline, context, ignored, strict=strict)
     desired = DesiredProperties(values=dict(live))
 
+    # AWS returns some properties under another name than the template uses.
     alternates = merger.differ.root.rules.alternates
     keys = dict.fromkeys(str(path[0]) for path in paths)
     for key in keys:
@@ -87,9 +90,9 @@ def build_desired(
     )
     return replace(
         desired,
-        preserved=merger.preserved,
-        left_alone=merger.left_alone,
-        kept=merger.kept,
+        service_tags=merger.service_tags,
+        possible_defaults=merger.possible_defaults,
+        unknown_paths=merger.unknown_paths,
         unrecoverable=merger.unrecoverable,
     )
 
@@ -102,7 +105,8 @@ def add_expected_values(
     differences: Collection[Difference],
     ignored: frozenset[Path],
 ) -> None:
-    """Also undo `differences`, whose expected values are not in the baseline. Updates `desired` in place."""
+    """Also undo `differences`, whose expected values come from a snapshot. Updates `desired` in place."""
+    # Make a baseline that has those values, and merge it like any other.
     values = desired.values
     for item in differences:
         values = replace_element(record.resource_type, values, item.path, item.expected)

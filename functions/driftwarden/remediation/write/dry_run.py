@@ -51,8 +51,9 @@ class DryRunner:
         self._live = result.live or {}
         self._check_access = check_access
         self._read = copy.copy(result.read_context)
+        # An invalidated cache serves the responses of direct reads, so repeated dry runs share their reads.
         self._read.prefetch_cache = PrefetchCache({})
-        self._read.prefetch_cache.invalidate()  # From now on it serves the direct responses.
+        self._read.prefetch_cache.invalidate()
 
     def run(self, desired: DesiredProperties) -> DryRun:
         """Run the update that writes the drifted properties and their dependents."""

@@ -1,4 +1,8 @@
-"""Update list properties through APIs that add and remove individual elements."""
+"""Update list properties through APIs that add and remove individual elements.
+
+For example, a role should have the policies A and B, and has B and C. A is attached at once. The call that
+detaches C is returned, so that the caller can first add to the role's other lists.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +23,7 @@ def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop)
     missing, unexpected = _diff_elements(write, update, path)
     to_add = _serialize_elements(prop, missing)
     to_remove = _serialize_elements(prop, unexpected)
+    # Without an operation that removes, extra elements stay. That is an error if nothing else differs.
     if not write.remove:
         if not to_add:
             raise UpdateFailed(f"there is no expected value to restore for the extra {path} entries")
@@ -65,7 +70,10 @@ def _serialize_elements(prop: Prop, elements: list[Any]) -> list[Any]:
 
 
 def _split_requests(write: ListWrite, elements: list[Any]) -> list[Any]:
-    """Return what each request sends: a batch, or a single element."""
+    """Return what each request sends.
+
+    `write.batched` is False for single elements, True for one list of all, or the maximum length of a list.
+    """
     if not (write.batched and elements):
         return elements
     if write.batched is True:

@@ -3,8 +3,9 @@
 For example, the baseline has the tag `team=a`. AWS has `team=b` and a tag that an AWS service wrote. The
 result has `team=a` and the service's tag. Where the baseline has only a mask, the live value stays.
 
-A capture lists all that AWS returned after the deploy, so an extra live key is drift and is removed. A
-template omits the defaults, so against a template an extra key is usually left alone.
+The baseline is the source of the expected values: a capture if the resource has one, or else the template.
+A capture (`record.observed`) lists all that AWS returned after the deploy, so an extra live key is drift and
+is removed. A template omits the defaults, so against a template an extra key is usually left alone.
 """
 
 from __future__ import annotations
@@ -39,7 +40,14 @@ from driftwarden.secrets.resolve_baseline import unwrap_secrets
 class BaselineMerger:
     """Merges a baseline into live properties. `path` arguments are paths in the baseline.
 
-    Its lists collect the values that it does not revert. `DesiredProperties` describes them.
+    Values at `ignored` paths stay as they are. With `strict`, the extra elements of a key-value list are
+    dropped even without a capture. Four lists collect what a merge does not revert.
+
+    Attributes:
+        service_tags: Keys of the tags that AWS services wrote.
+        possible_defaults: Redacted paths of the extra live values that stay, because there is no capture.
+        unknown_paths: Paths that keep their live value, because the expected one is masked or unresolved.
+        unrecoverable: Paths with neither a known expected value nor a live one.
     """
 
     def __init__(
@@ -51,9 +59,9 @@ class BaselineMerger:
         *,
         strict: bool,
     ) -> None:
-        self.preserved: list[str] = []
-        self.left_alone: list[str] = []
-        self.kept: list[Path] = []
+        self.service_tags: list[str] = []
+        self.possible_defaults: list[str] = []
+        self.unknown_paths: list[Path] = []
         self.unrecoverable: list[Path] = []
         self.differ = ResourceDiffer.from_record(record, replace_masks_with_unknown(baseline.values), context)
         self._record = record
@@ -91,11 +99,16 @@ class BaselineMerger:
     def merge(
         self, prop: PropertyContext, expected: Any, actual: Any, path: Path, *, keep_extra: bool = True
     ) -> Any:
-        """Return the desired value. `keep_extra` keeps live-only keys if there is no capture."""
+        """Return the value to write. `keep_extra` keeps live-only keys if there is no capture.
+
+        The live value, `actual`, stays if the path is ignored, the expected value is unknown, or both are
+        equivalent. Otherwise maps and lists are merged part by part, and a scalar gets the expected value.
+        """
         if prop.path in self._ignored:
             return actual
         if expected is UNKNOWN or (isinstance(expected, str) and expected == MASK):
-            # Readers return "" for an unset top-level property.
+            # Readers return "" for an unset top-level property, so that is no value to put in place of a
+            # mask.
             if expected is not UNKNOWN and actual == "" and len(path) == 1:
                 return self._keep_live_value(ABSENT, path)
             return self._keep_live_value(actual, path)
@@ -124,7 +137,7 @@ class BaselineMerger:
         if actual is ABSENT:
             self.unrecoverable.append(path)
         else:
-            self.kept.append(path)
+            self.unknown_paths.append(path)
         return actual
 
     def _merge_map(
@@ -148,10 +161,12 @@ class BaselineMerger:
             if name in merged or name in expected:
                 continue
             if may_have_service_tags and is_aws_managed_tag(name, self._record):
-                self.preserved.append(name)
+                self.service_tags.append(name)
                 merged[name] = value
             elif self._keeps_extra_keys(prop, expected, keep_extra=keep_extra):
-                self.left_alone.append(format_path(self._baseline.redactor.redact_path((*prop.path, name))))
+                self.possible_defaults.append(
+                    format_path(self._baseline.redactor.redact_path((*prop.path, name)))
+                )
                 merged[name] = value
             elif self.differ.is_equivalent(prop.get_child(name), ABSENT, value):
                 merged[name] = value  # It is no drift, for example because it is the default.
@@ -185,7 +200,10 @@ class BaselineMerger:
         return merged
 
     def _keeps_extra_keys(self, prop: PropertyContext, expected: Any, *, keep_extra: bool) -> bool:
-        """Return whether to keep live-only keys. Without a capture, they may be AWS defaults."""
+        """Return whether to keep live-only keys. Without a capture, they may be AWS defaults.
+
+        AWS adds no defaults to a policy, or to a document that it stores verbatim (`prop.literal`).
+        """
         return keep_extra and not self._has_capture and not prop.literal and not is_policy(expected)
 
     def _merge_list(self, prop: PropertyContext, expected: list[Any], actual: Any, path: Path) -> list[Any]:
@@ -263,10 +281,10 @@ class BaselineMerger:
             if key in known:
                 continue
             if may_have_service_tags and is_aws_managed_tag(key, self._record):
-                self.preserved.append(key)
+                self.service_tags.append(key)
                 kept.append(item)
             elif keep_extra:
-                self.left_alone.append(self._format_element_path(prop, item, key_field))
+                self.possible_defaults.append(self._format_element_path(prop, item, key_field))
                 kept.append(item)
         return kept
 
@@ -285,6 +303,7 @@ def _has_hidden_part(value: Any) -> bool:
 def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
     """Convert to the schema's number or boolean type. Dynamic references always resolve to strings."""
     kinds = set(prop.shape.json_types)
+    # Text stays text in a free-form map or document, and where the schema allows text or a structure.
     if prop.free or kinds & {"string", "object", "array"}:
         return text
     return parse_scalar(text, kinds)

@@ -1,4 +1,9 @@
-"""Keep a revert within its plan: limit the desired values, check them, and detect side effects."""
+"""Keep a revert within its plan: limit the desired values, check them, and detect side effects.
+
+Suppose that `Tags.team` and `Tags.env` have drifted, and only the first is approved. `limit_to_paths` keeps
+the live `env`. Before the write, `find_plan_mismatch` checks that only `team` would change. After it,
+`find_side_effects` reports anything else that did change.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,8 @@ from driftwarden.secrets.resolve_baseline import unwrap_secrets
 def is_removal(difference: Difference, record: ResourceState) -> bool:
     """Return whether undoing a difference needs the separate approval for removals.
 
-    Without a capture, that includes extra tags and attributes, because they may predate the last deploy.
+    That applies to undeclared values and added children. If the resource was not read after its deploy
+    (`record.observed`), it also applies to extra tags and attributes, because they may predate that deploy.
     """
     if difference.kind in (Kind.UNDECLARED, Kind.ADDITION):
         return difference.live is not ABSENT
@@ -52,6 +58,8 @@ def limit_to_paths(
     resource_type: str, live: Properties, desired: Properties, paths: Collection[Path]
 ) -> Properties:
     """Return the live properties, with only the values and elements at `paths` taken from `desired`."""
+    # A path that names an element, such as one tag, is replaced within its collection. Any other is copied
+    # from `desired`.
     elements = {
         path: get_element(resource_type, desired, path)
         for path in paths
@@ -68,6 +76,7 @@ def limit_to_paths(
 
 
 def _limit_value(live: Any, desired: Any, path: Path, selected: Collection[Path]) -> Any:
+    """Return `desired` at and below the selected paths, and `live` everywhere else."""
     if desired is live or is_within(path, selected):
         return desired
     if not (overlaps(path, selected) and isinstance(live, Mapping) and isinstance(desired, Mapping)):

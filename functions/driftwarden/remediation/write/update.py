@@ -1,4 +1,8 @@
-"""The context of one resource update. Every write to a live resource goes through it."""
+"""The context of one resource update. Every write to a live resource goes through it.
+
+A type's writers get an `UpdateContext`. They ask it what `differs`, and send requests with `call`. The main
+call is the request that reads the resource itself, such as `GetQueueAttributes`.
+"""
 
 from __future__ import annotations
 
@@ -102,6 +106,7 @@ class UpdateContext:
         self.region = read_context.region
         self.live = live
         self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, read_context)
+        # A withheld property keeps its live value, or stays absent.
         self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
         for name in self.withheld.keys() - live.keys():
             del self.desired[name]
@@ -117,7 +122,7 @@ class UpdateContext:
         self._pause = pause
         self._check_stack = check_stack
         self._declared_operations = _index_operations(self.spec)
-        self._main_is_unread = False
+        self._needs_main_call = False
 
     def switch_declaration(self, spec: ResourceType) -> UpdateContext:
         """Return a copy of a Cloud Control update that uses the service's API, as declared in `spec`.
@@ -137,7 +142,7 @@ class UpdateContext:
         other.id = other.read_context.id
         other.parts = other.read_context.parts
         other._declared_operations = _index_operations(spec)
-        other._main_is_unread = True
+        other._needs_main_call = True
         return other
 
     def limit_to(self, names: frozenset[str]) -> UpdateContext:
@@ -153,8 +158,8 @@ class UpdateContext:
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path in the responses of the preceding read, or `default`."""
-        if path.startswith("main.") and self._main_is_unread:
-            self._main_is_unread = False
+        if path.startswith("main.") and self._needs_main_call:
+            self._needs_main_call = False
             try:
                 refresh_main_response(self.read_context)
             except (EmptyResponseError, NotAddressableError) as error:

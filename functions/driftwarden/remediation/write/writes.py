@@ -1,4 +1,15 @@
-"""Execute the writes that a resource type declares, and determine which properties they support."""
+"""Execute the writes that a resource type declares, and determine which properties they support.
+
+A `ListWrite` adds and removes elements, a `TagWrite` sets and removes tags, and a `CustomWrite` runs a
+function. A plain `Write` calls one operation, and its `style` says what the request contains:
+
+    patch: Only the drifted properties.
+    whole: All properties of the write. Those without drift have their live values.
+    put: The same, without the unset properties.
+    each: One drifted property per request.
+    bare: No property, as in a start or stop operation.
+    changes: A list of patch operations, as API Gateway takes them.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +57,8 @@ def apply_update(update: UpdateContext) -> None:
         UpdateInProgress: Everything was sent, but AWS has not finished.
     """
     declaration = get_declaration(update.spec.name)
-    if declaration and declaration.recreation and not update.live:
+    is_deleted = not update.live
+    if declaration and declaration.recreation and is_deleted:
         _recreate(declaration.recreation.writes, update.switch_declaration(declaration))
         return
 
@@ -65,6 +77,7 @@ def apply_update(update: UpdateContext) -> None:
 
 
 def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> None:
+    """Put back a deleted attachment, such as a bucket policy, with all its desired properties."""
     fields = {}
     for name, value in update.desired.items():
         if is_unset(value):
@@ -88,7 +101,7 @@ def _run_writes(update: UpdateContext) -> None:
     For example, a role gets its inline policy back before it loses the managed policy that replaced it.
     """
     errors: list[UpdateFailed] = []
-    for _, adjacent_writes in groupby(update.spec.writes, _is_list):
+    for _, adjacent_writes in groupby(update.spec.writes, _defers_removals):
         removals: list[tuple[AnyWrite, _Removal]] = []
         for write in adjacent_writes:
             if not errors or _is_independent(write, update):
@@ -122,7 +135,7 @@ def _is_independent(write: AnyWrite, update: UpdateContext) -> bool:
     return isinstance(write, ListWrite | CustomWrite) and all(path in update.independent for path in paths)
 
 
-def _is_list(write: AnyWrite) -> bool:
+def _defers_removals(write: AnyWrite) -> bool:
     return isinstance(write, ListWrite) or (isinstance(write, CustomWrite) and write.remove is not None)
 
 
@@ -231,6 +244,7 @@ def _can_unset(prop: Prop) -> bool:
 
 
 def _unsets(write: AnyWrite, prop: Prop) -> bool:
+    """Return whether a write can take a property back to having no value."""
     if isinstance(write, Write):
         return write.style in {"whole", "put", "bare"} or prop.reset_value is not ABSENT
     if isinstance(write, CustomWrite):
@@ -265,6 +279,7 @@ def _update_tags(write: TagWrite, update: UpdateContext) -> None:
 
 def _write(write: Write, update: UpdateContext) -> None:
     """Send the requests of one write, in the form that `Write.style` describes."""
+    # The write may be the delete call of a property that must be unset. That request has no values.
     if any(update.differs(path) and update.is_unset(path) for path in get_removed_paths(update.spec, write)):
         _send(write, update, update.fill(write.params), {})
     if write.style == "bare":

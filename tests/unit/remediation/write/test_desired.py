@@ -103,7 +103,7 @@ def test_key_added_to_an_observed_map_is_removed() -> None:
         live={"DefaultArguments": {"--job-language": "python", "--extra": "1"}, **block},
     )
     assert desired.values["DefaultArguments"] == {"--job-language": "python"}
-    assert desired.left_alone == []
+    assert desired.possible_defaults == []
 
 
 @pytest.mark.parametrize(("live", "written"), [({"Days": 9}, {"Days": 1}), ({"Days": 1}, {"Days": 1})])
@@ -127,7 +127,7 @@ def test_template_baseline_keeps_extra_nested_values() -> None:
         live={"TableInput": {"Name": "t", "Parameters": {"kind": "b", "table_type": "ICEBERG"}}},
     )
     assert desired.values["TableInput"]["Parameters"] == {"kind": "a", "table_type": "ICEBERG"}
-    assert desired.left_alone == ["TableInput.Parameters.table_type"]
+    assert desired.possible_defaults == ["TableInput.Parameters.table_type"]
 
 
 def test_template_baseline_keeps_extra_keyed_entries() -> None:
@@ -141,7 +141,7 @@ def test_template_baseline_keeps_extra_keyed_entries() -> None:
         tag("idle_timeout.timeout_seconds", "60"),
         tag(key, "true"),
     ]
-    assert desired.left_alone == [f'LoadBalancerAttributes."{key}"']
+    assert desired.possible_defaults == [f'LoadBalancerAttributes."{key}"']
 
 
 def test_template_baseline_replaces_a_positional_list() -> None:
@@ -151,7 +151,7 @@ def test_template_baseline_replaces_a_positional_list() -> None:
         live={"SecurityGroups": ["sg-2", "sg-3"]},
     )
     assert desired.values["SecurityGroups"] == ["sg-1"]
-    assert desired.left_alone == []
+    assert desired.possible_defaults == []
 
 
 def test_document_is_replaced_without_merging() -> None:
@@ -171,8 +171,8 @@ def test_service_tags_are_kept_and_user_tags_removed(recorded: list[dict[str, st
         live={"Tags": [tag("AmazonECSManaged", ""), tag("console", "1"), tag("team", "other")]},
     )
     assert desired.values["Tags"] == [*recorded, tag("AmazonECSManaged", "")]
-    assert desired.preserved == ["AmazonECSManaged"]
-    assert desired.left_alone == []
+    assert desired.service_tags == ["AmazonECSManaged"]
+    assert desired.possible_defaults == []
 
 
 def test_a_service_tag_is_not_listed_as_left_alone_on_a_template_alone() -> None:
@@ -181,8 +181,8 @@ def test_a_service_tag_is_not_listed_as_left_alone_on_a_template_alone() -> None
         template={"Tags": [tag("team", "shop")]},
         live={"Tags": [tag("AmazonECSManaged", ""), tag("team", "other"), tag("console", "1")]},
     )
-    assert desired.preserved == ["AmazonECSManaged"]
-    assert desired.left_alone == ["Tags.console"]
+    assert desired.service_tags == ["AmazonECSManaged"]
+    assert desired.possible_defaults == ["Tags.console"]
 
 
 def test_service_keys_are_preserved_only_in_tag_lists() -> None:
@@ -203,7 +203,7 @@ def test_nested_tag_list_is_replaced() -> None:
         live={"LaunchTemplateData": {"TagSpecifications": current}},
     )
     assert desired.values["LaunchTemplateData"]["TagSpecifications"] == baseline
-    assert desired.preserved == []
+    assert desired.service_tags == []
 
 
 def test_sibling_owned_element_is_kept() -> None:
@@ -303,7 +303,7 @@ def test_a_whole_unresolved_token_keeps_the_live_value() -> None:
         live={"Environment": {"Variables": {"PASSWORD": "resolved", "MODE": "b"}}},
     )
     assert desired.values["Environment"]["Variables"] == {"PASSWORD": "resolved", "MODE": "a"}
-    assert desired.kept == [("Environment", "Variables", "PASSWORD")]
+    assert desired.unknown_paths == [("Environment", "Variables", "PASSWORD")]
     assert desired.refused == {}
 
 
@@ -315,7 +315,7 @@ def test_string_with_an_unresolved_token_keeps_the_live_value(text: str) -> None
         live={"Environment": {"Variables": {"URL": "jdbc:x?password=live", "MODE": "b"}}},
     )
     assert desired.values["Environment"]["Variables"] == {"URL": "jdbc:x?password=live", "MODE": "a"}
-    assert desired.kept == [("Environment", "Variables", "URL")]
+    assert desired.unknown_paths == [("Environment", "Variables", "URL")]
 
 
 @pytest.mark.parametrize("text", [UNRESOLVABLE, f"jdbc:x?password={UNRESOLVABLE}"])

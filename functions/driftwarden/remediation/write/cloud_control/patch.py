@@ -1,4 +1,11 @@
-"""Build the model that an update handler should receive, and the patch that produces it."""
+"""Build the model that an update handler should receive, and the patch that produces it.
+
+A model is the JSON document with all properties of a resource. Cloud Control applies the patch to the current
+model, and passes the whole result to the type's handler. So even unchanged properties must be valid.
+
+The patch applies to `stored`, the model that `GetResource` returns. That can have other fields than `live`,
+which the scan read. The change from `live` to `desired` is therefore repeated on `stored`.
+"""
 
 from __future__ import annotations
 
@@ -78,13 +85,15 @@ def build_patch(
 
     model, notes = builder.build(drifted)
     problems = {**builder.validator.find_problems(model), **notes.unknown}
+    # A problem in an unchanged property blocks every revert. One in a drifted property blocks only that.
     if blocking := [reason for top, reason in sorted(problems.items()) if top not in drifted]:
         return Patch(refused=_refuse(drifted, f"Cloud Control sends all properties, and {blocking[0]}"))
     if problems:
         return Patch(refused={top: f"{reason}; {RESTORE_BY_HAND}" for top, reason in problems.items()})
 
     unchanged_model, _ = builder.build(())
-    # A drifted write-only value is in both models.
+    # Equal models mean that the revert has no effect. A write-only value is the exception, because `build`
+    # adds it to both.
     if model == unchanged_model and not any(path[0] in drifted for path in schema.write_only):
         return Patch(refused=_refuse(drifted, "Cloud Control cannot change this value"))
     return Patch(operations=list(_iter_operations("", model, stored)), warnings=tuple(notes.warnings))
@@ -157,6 +166,7 @@ class _ModelBuilder:
         return default
 
     def _iter_defaults(self, path: SchemaPath) -> Iterator[Any]:
+        """Yield the candidates for the default at a path, in order of precedence."""
         name = self.record.resource_type
         dotted = ".".join(path)
         prop = get_property(name, path)

@@ -1,6 +1,13 @@
-"""Restore the write-only values of a model from the template.
+"""Restore the write-only values of a Cloud Control model (all properties of a resource) from the template.
 
-`GetResource` omits them, so a handler would take them to be removed.
+`GetResource` omits them, so an update handler would take them to be removed. For each declared write-only
+value, the first case that applies decides:
+
+1. It must not be sent again, such as an optional password (`_is_excluded`): it is left out.
+2. It contains a create-only value: it is left out, with a warning.
+3. A service API returned it: that value is sent.
+4. The template's value is known: it is sent, with a warning.
+5. Otherwise it goes into `ModelNotes.unknown`, which blocks the update, unless the handler can do without it.
 """
 
 from __future__ import annotations
@@ -157,6 +164,7 @@ def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
         return list(map(mark, declared, resolved))
     if is_lossy and may_be_damaged(declared, ABSENT):
         return UNKNOWN
+    # The template has JSON text here. If it has a hidden part, the parsed document may be incomplete.
     is_parsed = isinstance(declared, str) and isinstance(resolved, Mapping | list)
     if is_parsed and is_hidden(declared):
         return UNKNOWN
