@@ -267,9 +267,9 @@ class Patcher:
             path = refused.difference.path
             if refused.result is not result or not path:
                 continue
-            if get_element(resource_type, record.properties, path) != get_element(
-                resource_type, target, path
-            ):
+            declared = get_element(resource_type, record.properties, path)
+            planned = get_element(resource_type, target, path)
+            if declared != planned:
                 raise _build_dependency_refusal(refused)
 
         baseline = result.resolved_baseline or ResolvedBaseline(values={})

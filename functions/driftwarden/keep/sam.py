@@ -21,6 +21,7 @@ from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
 from driftwarden.keep.refusal import Refusal
 from driftwarden.resources.spec.converters import tag_map
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.state.template.inputs import StackInputs
 from driftwarden.state.template.parser import Template, TemplateError, parse_template
 
@@ -159,7 +160,7 @@ class SamSource:
         That one property has the ARNs and names of managed policies, documents and policy templates.
         """
         entries = dict(enumerate(wrap_in_list(own)))
-        for before, after in _iter_element_changes(_get_elements(old), _get_elements(new)):
+        for before, after in _iter_element_changes(list_or_empty(old), list_or_empty(new)):
             is_inline_policy = isinstance(before, Mapping) or isinstance(after, Mapping)
             if is_inline_policy:
                 index = self._find_document(entries, before, after)
@@ -208,7 +209,7 @@ def _rebase(own: Any, old: Any, new: Any) -> Any:
     if isinstance(old, Mapping) and (isinstance(new, Mapping) or new is ABSENT):
         return _rebase_map(own, old, new) or ABSENT
     if isinstance(old, list) and isinstance(new, list):
-        inherited_count = len(old) - len(_get_elements(own))
+        inherited_count = len(old) - len(list_or_empty(own))
         return new[inherited_count:]  # The elements of `Globals` come first.
     return new
 
@@ -239,12 +240,6 @@ def _iter_element_changes(old: list[Any], new: list[Any]) -> Iterator[tuple[Any,
     for index, after in enumerate(new):
         if index not in pairs.values():
             yield ABSENT, after
-
-
-def _get_elements(value: Any) -> list[Any]:
-    if isinstance(value, list):
-        return value
-    return []
 
 
 def _find_owner(template: Template, logical_id: str) -> str:

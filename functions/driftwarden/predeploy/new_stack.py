@@ -74,9 +74,8 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
         StateError: The change set is missing, unreadable or not ready.
     """
     change_set = api.describe_change_set(stack, name)
-    if change_set["Status"] == "FAILED" and any(
-        text in change_set.get("StatusReason", "") for text in _NO_CHANGES
-    ):
+    status_reason = change_set.get("StatusReason", "")
+    if change_set["Status"] == "FAILED" and any(text in status_reason for text in _NO_CHANGES):
         return NewStack(
             name=change_set["StackName"], region=api.region, listed_changes={}, find_nested=_find_unchanged
         )

@@ -1,8 +1,8 @@
 """Derive a resource's attributes and its reader's id from CloudFormation's id and the properties.
 
-CloudFormation's physical id is not always enough to read a resource. For example, an API stage is also
-identified by its API. A type's declaration has patterns for such ids and for its ARNs, as in
-`{props.RestApiId}|{id}`. This module fills them in.
+CloudFormation's physical id is not always enough to read a resource. For example, a Glue table is also
+identified by its database. A type's declaration has patterns for such ids and for its ARNs, as in
+`{props.DatabaseName}|{id}`. This module fills them in.
 """
 
 from __future__ import annotations
