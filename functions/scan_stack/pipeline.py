@@ -1,4 +1,8 @@
-"""The first step of a scan: loads a stack's state and scans its resources."""
+"""The first step of a scan: loads a stack's state and scans its resources.
+
+The state has the expected values, and the snapshot has the undeclared values that earlier scans saw. A
+partial scan reads only the resources of a change event (an event scan), or those of some `services`.
+"""
 
 from __future__ import annotations
 
@@ -77,13 +81,13 @@ def run_scan(
         ConfigurationError: The credentials or the role do not work.
     """
     event = context.event
-    remaining = context.invocation.remaining
-    deadline = time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
+    deadline = _compute_read_deadline(context.invocation.remaining)
     state_clients = create_state_clients(event)
     store = _open_store(context, state_clients)
     if event.is_event_scan:
         postpone_if_deploying(event, store.get_lock_status(event.ref).activity)
 
+    # 1. Load the stack's state, the rule file and the reverts to check.
     with ThreadPoolExecutor(3) as pool:
         loading_rules = pool.submit(store.control.load_rule_file)
         loading_reverts = pool.submit(_load_unconfirmed, store, event.ref)
@@ -95,27 +99,16 @@ def run_scan(
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
         return _describe_destroyed(context, state_clients)
+
+    # 2. Choose the resources to read, and how to compare them.
     selector = select_resources(event, state)
     rule_file = loading_rules.result()
     usage = RuleUsage()
     clients = create_resource_clients(event, state.records.values(), state_clients)
     events = EventHistory(clients, deadline, partial(_load_marks, snapshots.bucket, event.fleet))
-    settings = ScanSettings(
-        undeclared=event.undeclared,
-        strict=True,
-        compare_snapshot=partial(snapshots.compare, events=None),
-        list_members=partial(load_members, snapshots.bucket),
-        ignore=rule_file.rules,
-        rule_use=usage,
-        only=selector,
+    settings = replace(
+        _build_settings(event, events, snapshots), ignore=rule_file.rules, rule_use=usage, only=selector
     )
-    create_finder = partial(_create_author_finder, event, events, snapshots)
-    if event.attribution:
-        settings = replace(
-            settings,
-            compare_snapshot=partial(snapshots.compare, events=events),
-            find_author=AuthorCache(create_finder).find,
-        )
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
     def scan_state(state: StackState) -> StackReport:
@@ -125,19 +118,15 @@ def run_scan(
         )
         return snapshots.report_integrity(acknowledge_withheld_reads(report))
 
+    # 3. Scan. A deploy during the reads makes the state stale, so the stack is then scanned again.
     state, report = rescan_if_deployed(state, scan_state(state), store, scan_state)
-    lock = store.get_lock_status(event.ref)
-    report = replace(report, during_deployment=report.during_deployment or lock.activity)
-    postpone_if_deploying(event, report.during_deployment)
-    if report.during_deployment:
-        report = omit_correct_values(report, redactor)
+    report = _apply_lock_status(event, store, state, report)
+
+    # 4. Collect what the later steps need to update the history and to alert.
     reverts, warnings = loading_reverts.result()
     if rule_file.problem:
         warnings += (redactor.sanitize_text(" ".join(rule_file.problem)),)
-    problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
-    report = replace(
-        report, corrupt_objects=tuple(filter(None, problems)), warnings=(*report.warnings, *warnings)
-    )
+    report = replace(report, warnings=(*report.warnings, *warnings))
     rules = record_rules(context, store.control, rule_file)
     inputs = build_inputs(context, state, rules)
     return Comparison(
@@ -147,9 +136,47 @@ def run_scan(
             inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, ends=snapshots.ends
         ),
         attributor=Attributor(state=state, findings=report.findings, events=events, triggers=event.triggers),
-        author_finder=create_finder(state),
+        author_finder=_create_author_finder(event, events, snapshots, state),
         rules=rules,
     )
+
+
+def _compute_read_deadline(remaining: timedelta) -> float:
+    """Return the monotonic time at which reads stop. They get at least half of the remaining time."""
+    return time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
+
+
+def _build_settings(event: ScanEvent, events: EventHistory, snapshots: SnapshotStore) -> ScanSettings:
+    """Return a scanner's settings. They use CloudTrail event history only if `attribution` is on."""
+    settings = ScanSettings(
+        undeclared=event.undeclared,
+        strict=True,
+        compare_snapshot=partial(snapshots.compare, events=None),
+        list_members=partial(load_members, snapshots.bucket),
+    )
+    if not event.attribution:
+        return settings
+    authors = AuthorCache(partial(_create_author_finder, event, events, snapshots))
+    return replace(
+        settings, compare_snapshot=partial(snapshots.compare, events=events), find_author=authors.find
+    )
+
+
+def _apply_lock_status(
+    event: ScanEvent, store: StackSource, state: StackState, report: StackReport
+) -> StackReport:
+    """Return the report with any deploy that is running now, and with an unreadable lock or acceptances.
+
+    Raises:
+        ScanSkipped: A partial scan must wait for the deploy.
+    """
+    lock = store.get_lock_status(event.ref)
+    report = replace(report, during_deployment=report.during_deployment or lock.activity)
+    postpone_if_deploying(event, report.during_deployment)
+    if report.during_deployment:
+        report = omit_correct_values(report, redactor)
+    problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
+    return replace(report, corrupt_objects=tuple(filter(None, problems)))
 
 
 def _create_author_finder(
@@ -183,6 +210,7 @@ def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice
 
 
 def _load_marks(bucket: ReportBucket, fleet: str) -> list[RegionMarks]:
+    """Return how far the fleet has read each region's event history. A stack outside a fleet has none."""
     # Imported lazily: most scans read no event history.
     from runtime.inventory_cache import load_cached_inventory
 

@@ -1,4 +1,11 @@
-"""Records the recent edits of each finding with their authors. `automation.py` decides what they mean."""
+"""Records the recent edits of each finding with their authors. `automation.py` decides what they mean.
+
+A finding gets a numbered revision for each new value and each end. An edit is a revision in which someone set
+a value or undid it. Its author comes from CloudTrail event history, which lags by minutes. An author can
+therefore be pending, and each later scan looks it up again.
+
+The trusted roles of a value are those for which an ignore rule would hide it.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +32,14 @@ _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setti
 class AuthorSource(Protocol):
     """Reads event history. See `AuthorFinder`."""
 
-    def find(self, finding: Finding) -> Author: ...
+    def find(self, finding: Finding) -> Author:
+        """Return the author of a reported finding's live value."""
 
-    def find_new(self, logical_id: str, path: Path, value: Any) -> Author: ...
+    def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
+        """Return the author of a value that is no finding, such as a restored one."""
 
-    def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author: ...
+    def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
+        """Look up a pending author again, for a value that was still live at `last_seen`."""
 
 
 def track_authors(
@@ -82,11 +92,16 @@ class _AuthorTracker:
         if earlier := finding.attribution.author:
             earlier_role = earlier.confirmed_role
         if finding.is_open and earlier_role and earlier_role != author.confirmed_role:
-            # A late record shows another writer, and the value may have had no alert.
+            # A late record shows another writer. The value may have had no alert because of the earlier role,
+            # so it gets a new revision, which is judged again.
             finding = add_value(finding, finding)
         return replace(finding, attribution=replace(finding.attribution, author=author))
 
     def _needs_author(self, finding: TrackedFinding, reported: Finding) -> bool:
+        """Return whether the author can affect an alert. It always can if an ignore rule names a role.
+
+        Otherwise, a critical finding and a deleted resource (no path) alert whoever caused them.
+        """
         if reported.trusted_roles:
             return True
         if reported.severity.highest_level is SeverityLevel.CRITICAL or self._document.during_deployment:
@@ -97,7 +112,7 @@ class _AuthorTracker:
         """Return the edit of the last revision, unless it is an end such as a deploy or an acceptance."""
         revisions = finding.revisions
         edit = Edit(revision=revisions.number, level=finding.level, seen_at=finding.timeline.since)
-        if _has_numbered_value(finding):
+        if _has_value_of_last_revision(finding):
             return self._describe_live_value(finding, edit)
 
         is_undone = finding.state is FindingState.RESOLVED and revisions.current is None
@@ -112,8 +127,9 @@ class _AuthorTracker:
         return edit
 
     def _refresh_edit(self, finding: TrackedFinding, edit: Edit) -> Edit:
+        """Return a stored edit with what is now known about its author."""
         is_latest = edit.revision == finding.revisions.number
-        if is_latest and _has_numbered_value(finding):
+        if is_latest and _has_value_of_last_revision(finding):
             return self._describe_live_value(finding, edit)
         if self._source is None or edit.author is None or edit.author.state is not AuthorState.PENDING:
             return edit
@@ -141,21 +157,28 @@ class _AuthorTracker:
         return edit.is_undo and self._document.covers(finding.logical_id)
 
     def _can_wait(self, edit: Edit) -> bool:
-        """Return whether the author is pending, and the next scan is soon enough to decide."""
+        """Return whether the author is pending, and the next scan is soon enough to decide.
+
+        The wait depends on the edit's age:
+
+        1. Older than `EVENT_HISTORY_LAG`: only if the next lookup comes before `MAX_DEFERRAL` ends.
+        2. Younger, but a second full scan still finds no role: only if scans are frequent.
+        3. Otherwise: if scans are at least hourly.
+        """
         author = edit.author
         if author is None or author.state is not AuthorState.PENDING:
             return False
         if has_elapsed(edit.seen_at, self._now, EVENT_HISTORY_LAG):
             next_lookup = max(self._next_scan_within, EVENT_HISTORY_LAG)
             return not has_elapsed(edit.seen_at, self._now, MAX_DEFERRAL - next_lookup)
-        is_next_run = not self._document.is_partial and edit.seen_at <= self._last_full_scan
-        if is_next_run and not author.role:
+        is_second_full_scan = not self._document.is_partial and edit.seen_at <= self._last_full_scan
+        if is_second_full_scan and not author.role:
             # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
             return timedelta() < self._next_scan_within < EVENT_HISTORY_LAG
         return self._next_scan_within <= _HOURLY_INTERVAL
 
 
-def _has_numbered_value(finding: TrackedFinding) -> bool:
+def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
     """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
     current = finding.revisions.current
     return finding.is_open and current is not None and current.digest == finding.digest

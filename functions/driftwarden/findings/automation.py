@@ -1,10 +1,26 @@
 """Decides whether the unsent edits of a finding are news, or only the routine of a tool. No I/O.
 
-For example, a nightly job changes a table's capacity. Its first edit alerts. Its second edit alerts too, and
-calls the job's role a tool. Later edits by that role are routine, and only the weekly reminder counts them.
-A value that keeps returning without a known author is called switching, and its alerts pause as well.
+A finding gets a numbered revision for each new value and each end. An edit is a revision in which someone set
+a value or undid it. Other ends, such as a deploy or a revert, have no `Edit`.
 
-A revision without an `Edit`, such as a deploy or a revert, counts as someone else's change.
+Each edit alerts, unless an ignore rule names its author or the finding is in one of two quiet states. The
+last alert (`SentAlert`) stores the state, and `complete_status` advances it:
+
+- Known tool (`tool_role`). A nightly job changes a table's capacity. Its first edit alerts. Its second edit
+  alerts too, and calls the job's role a tool. Only the weekly reminder counts that role's later edits.
+- Switching (`announced`). A value without a known author was announced three times. Switches between
+  announced values then pause, until a value lasts for `SWITCH_WINDOW` or has a writer.
+
+CloudTrail event history lags, so an alert can wait for an edit's author. `Edit.can_wait` means that the
+author is still pending, and that the next scan is soon enough to wait for.
+
+The IAM role that did make an edit ("" if there is none):
+    Confirmed role: Event history shows that it wrote the value, and that nobody else can have.
+    Possible role: The confirmed role, or the only one that can still be confirmed.
+
+The roles whose edit would be no surprise:
+    Trusted role: An ignore rule hides the values that it writes.
+    Tool role: An alert about this finding has called it automation.
 """
 
 from __future__ import annotations
@@ -68,21 +84,27 @@ class EditReview:
 
     @cached_property
     def verdict(self) -> Verdict:
-        """The verdict about all revisions since the last alert."""
-        if not self._unsent or self._has_unlisted_value():
+        """The highest verdict of the unsent edits, unless the revisions as a whole need more."""
+        if not self._unsent or self._has_value_without_edit():
             return Verdict.NEWS
         verdicts = [self._judge(edit) for edit in self._unsent]
-        has_other_end = len(self._unsent) < self._revisions.number - self._sent.revision
-        if has_other_end and (self._sent.is_open or Verdict.ROUTINE in verdicts):
+        highest = max(verdicts)
+
+        # A deploy or a revert is news if it ended a value that subscribers know, or that a tool wrote.
+        unsent_revisions = self._revisions.number - self._sent.revision
+        has_end_without_edit = len(self._unsent) < unsent_revisions
+        if has_end_without_edit and (self._sent.is_open or Verdict.ROUTINE in verdicts):
             return Verdict.NEWS
-        if self._sent.is_open and max(verdicts) is Verdict.IGNORED:
+        if self._sent.is_open and highest is Verdict.IGNORED:
             return Verdict.NEWS  # Subscribers must learn that the value that they know is gone.
+
+        # An ignored value is still open if its author was confirmed after the rules were applied.
+        # The next scan hides it, so the alert waits for that scan.
         if self._finding.is_open and verdicts[-1] is Verdict.IGNORED:
-            # The author was confirmed after the rules were applied, so the next scan hides the value.
-            verdicts.append(Verdict.AWAITS_AUTHOR)
-            if self._is_overdue(self._unsent[-1]):
-                verdicts.append(Verdict.NEWS)
-        return max(verdicts)
+            if self._is_overdue(self._unsent[-1]) or highest is Verdict.NEWS:
+                return Verdict.NEWS
+            return Verdict.AWAITS_AUTHOR
+        return highest
 
     @property
     def is_managed(self) -> bool:
@@ -93,7 +115,10 @@ class EditReview:
         return bool(self._sent.tool_role) and edit.confirmed_role == self._sent.tool_role
 
     def complete_status(self, status: SentAlert) -> SentAlert:
-        """Add what later reviews need to the record of an update about the unsent edits."""
+        """Return the record that replaces the last alert, with its next `tool_role` and `announced`.
+
+        If the edits need no message, it keeps the time of the last alert, from which reminders count.
+        """
         sent = self._sent
         status = replace(status, tool_role=self._find_new_tool() or sent.tool_role)
         if self.verdict in (Verdict.IGNORED, Verdict.ROUTINE):
@@ -138,6 +163,7 @@ class EditReview:
             yield _SWITCHING_NOTE
 
     def _judge(self, edit: Edit) -> Verdict:
+        """Return the verdict about one edit. The first test that applies decides."""
         previous = self._revisions.find_edit(edit.revision - 1)
         if edit.level is SeverityLevel.CRITICAL:
             return Verdict.NEWS
@@ -152,7 +178,7 @@ class EditReview:
         return self._judge_switch(edit)
 
     def _is_repeat(self, edit: Edit, role: str) -> bool:
-        """Return whether the edits directly before one are a role's, and one of them was as severe."""
+        """Return whether `role` made the edits directly before this one, and one was at least as severe."""
         previous = self._revisions.find_edit(edit.revision - 1)
         while role and previous and previous.confirmed_role == role:
             if previous.level.is_at_least(edit.level):
@@ -162,22 +188,33 @@ class EditReview:
 
     def _awaits_author(self, edit: Edit, previous: Edit | None) -> bool:
         """Return whether a pending author can still make an edit ignored, or a tool's repeat."""
-        roles = self._list_expected_roles(edit)
-        if edit.is_undo:
-            roles &= {self._sent.tool_role}
-        if edit.author and edit.author.writers:
-            roles &= {edit.possible_role}
-        if not roles or self._is_overdue(edit):
+        if not self._has_role_to_wait_for(edit) or self._is_overdue(edit):
             return False
         if edit.confirmed_role and previous:
+            # This author is known. Whether the edit is a repeat now depends on the previous author.
             return previous.can_wait
         return edit.can_wait
+
+    def _has_role_to_wait_for(self, edit: Edit) -> bool:
+        """Return whether an expected role can be the author. Anyone else's edit alerts at once."""
+        roles = self._list_expected_roles(edit)
+        if edit.is_undo:
+            # Rules hide only values, so an undo is quiet only if the known tool made it.
+            roles &= {self._sent.tool_role}
+        if edit.author and edit.author.writers:
+            # Event history already shows a write, so no other role can be confirmed later.
+            return edit.possible_role in roles
+        return bool(roles)
 
     def _is_overdue(self, edit: Edit) -> bool:
         return self._now >= shift_timestamp(edit.seen_at, MAX_DEFERRAL)
 
     def _list_expected_roles(self, edit: Edit) -> set[str]:
-        """Return the roles that a rule names, and the one that made the edit before this one."""
+        """Return the likely authors of an edit: its trusted roles, and the author of the previous edit.
+
+        That author counts only if it has just made an edit that was as severe. If it is still unknown, the
+        roles that were expected for the previous edit stand in for it.
+        """
         roles = set(edit.trusted_roles)
         previous = self._revisions.find_edit(edit.revision - 1)
         if previous and previous.possible_role:
@@ -188,12 +225,14 @@ class EditReview:
         return roles
 
     def _judge_switch(self, edit: Edit) -> Verdict:
+        """Return SWITCH if a switching finding goes on as announced, and NEWS otherwise."""
         sent = self._sent
         if not is_switching(sent.announced) or not self._is_anonymous(edit):
             return Verdict.NEWS
         is_announced = edit.is_undo or edit.digest in sent.announced
         if not is_announced or not sent.is_open_at_least(edit.level):
             return Verdict.NEWS
+        # The switching has stopped if the latest value, or the one before this edit, lasted a whole window.
         if self._now >= shift_timestamp(self._unsent[-1].seen_at, SWITCH_WINDOW):
             return Verdict.NEWS
         previous = self._revisions.find_edit(edit.revision - 1)
@@ -207,7 +246,10 @@ class EditReview:
         return not (has_writer or self._list_expected_roles(edit) or edit.level is SeverityLevel.CRITICAL)
 
     def _list_announced(self) -> tuple[str, ...]:
-        """Return `SentAlert.announced` after an alert about the last edit."""
+        """Return the digests of the values in recent alerts, including an alert about the last edit.
+
+        The list starts again if that edit is not anonymous, or after `SWITCH_WINDOW` without an alert.
+        """
         edit = self._revisions.find_edit(self._revisions.number)
         if edit is None or not self._is_anonymous(edit):
             return ()
@@ -218,7 +260,7 @@ class EditReview:
             return announced
         return (*announced, edit.digest)[-_MAX_ANNOUNCED:]
 
-    def _has_unlisted_value(self) -> bool:
+    def _has_value_without_edit(self) -> bool:
         """Return whether an unsent value may have no edit, for example because there were too many."""
         edits = self._revisions.edits
         if len(edits) >= MAX_EDITS and edits[0].revision > self._sent.revision + 1:

@@ -117,6 +117,10 @@ def _build_missing_excerpts(finding: Finding) -> dict[str, str]:
 
 @fall_back_to(_build_missing_excerpts)
 def _build_excerpts(finding: Finding) -> dict[str, str]:
+    """Return the `path` of the part that differs, with its shortened `expected` and `live` values.
+
+    An absent value is omitted. A finding without a path, such as a deleted resource, has no excerpts.
+    """
     path, *values = narrow_change(finding)
     path = add_target(path, get_target(finding.path))
     sides = zip(SIDES, values, format_excerpt_pair(*values), strict=True)

@@ -79,14 +79,19 @@ def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) ->
 
 
 def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
-    """Return why paths were not compared, except for those that cannot be edited."""
+    """Return why paths were not compared, except for those that cannot be edited.
+
+    The empty path stands for the whole resource. If a path has several reasons, that of an unknown value
+    comes first, then that of a gap, and then that of the resource.
+    """
     if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
         return {(): resource.reason}
     reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
     reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
     for value in record.unknown_values:
-        is_confirmed = record.current_outputs and not overlaps(value.path, reasons)
-        if not is_confirmed:
+        # A value that the state lacks was still compared if current outputs supplied it and left no gap.
+        was_compared = record.current_outputs and not overlaps(value.path, reasons)
+        if not was_compared:
             reasons[value.path] = value.reason
 
     gaps = {}
@@ -135,6 +140,7 @@ def _encode(record: ResourceState, gaps: Mapping[Path, str]) -> str:
 
 
 def _digest(path: Path) -> str:
+    """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
     steps = []
     for step in path:
         if isinstance(step, str):
@@ -174,9 +180,10 @@ def _iter_loss_notices(
 
 
 def _is_hashed(path: Path, resource: ResourceResult, findings: Sequence[Finding]) -> bool:
-    # The snapshot adopts no edited value. The open finding has its hash instead.
+    """Return whether a stored hash of the live value would still reveal an edit at an uncompared path."""
+    # The snapshot has no hash of an edited value, but the open finding has one.
     if is_within(path, [finding.path for finding in findings if not finding.suppression]):
         return True
-    # A gap has list indexes where a hash has the keys of elements.
+    # A gap names a list element by index and a hash by key, so only the path up to the list is compared.
     before_index = tuple(takewhile(lambda step: isinstance(step, str), path))
     return overlaps(before_index, resource.hashed_paths)

@@ -3,6 +3,11 @@
 A finding that a scan does not report has not always ended: its resource may have been unreadable. The scan
 proves ends in `scan/snapshots/open_findings/`. This module combines those proofs with the scan's gaps, rules
 and acceptances.
+
+Terms:
+    Gap: A value that was not compared. It is fixable if the user can clear it, such as a denied read.
+    Suppression: The acceptance or ignore rule because of which a reported difference is not drift.
+    Routine change: One that the tool which manages the stack is known to make. A built-in rule hides it.
 """
 
 from __future__ import annotations
@@ -46,10 +51,13 @@ from driftwarden.secrets.findings import strip_fingerprints
 from driftwarden.secrets.redact import Redactor
 
 _MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
+_MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
+"""The plain end: the live value is the expected value again."""
 _SUPPRESSIONS: Final = {
     FindingState.ACCEPTED: SuppressionKind.ACCEPTANCE,
     FindingState.IGNORED: SuppressionKind.RULE,
 }
+"""In order of precedence: a finding that is both accepted and ignored ends as accepted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,13 +103,23 @@ class ScanEvidence:
         self._causes = {resource.cause for resource in document.uncompared}
 
     def was_compared(self, logical_id: str, path: Path = ()) -> bool:
-        """Return whether the scan could have seen a difference at a path of a resource."""
+        """Return whether the scan could have seen a difference at a path of a resource.
+
+        Without a path, it returns whether the resource was compared at all.
+        """
         if self.document.error or not self.document.covers(logical_id):
             return False
         if (resource := self._resources.get(logical_id)) is None:
-            # A stack without any resource does not show what became of those that it had.
-            is_listed = bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
-            return is_listed or self.document.destroyed or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+            # A resource that the report lacks has left the stack, unless the stack's list of resources is
+            # empty or unreadable. The two placeholder ids are never in that list.
+            knows_all_resources = (
+                bool(self._resources) and NotComparedCause.UNREADABLE_MAP not in self._causes
+            )
+            return (
+                knows_all_resources
+                or self.document.destroyed
+                or logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
+            )
         return self._was_path_compared(resource, path)
 
     def _was_path_compared(self, resource: ResourceResult, path: Path) -> bool:
@@ -109,23 +127,24 @@ class ScanEvidence:
             return False
         if path and any(gap.hides(path) for gap in resource.gaps):
             return False
-        if resource.cause is NotComparedCause.READ_FAILED and not resource.list_gaps(GapCause.UNLISTED):
-            return False
 
-        # If only a part was missed, the declaration shows whether the path is in that part.
-        has_partial_cause = resource.cause in (
-            NotComparedCause.READ_FAILED,
-            NotComparedCause.UNRESOLVED_TOKEN,
-        )
-        is_partly_compared = has_partial_cause or any(gap.fixable for gap in resource.gaps)
         record = self.inputs.records.get(resource.logical_id)
+        if resource.cause is NotComparedCause.READ_FAILED:
+            # If the failed request was a listing of children, the resource itself was still read.
+            was_parent_read = bool(resource.list_gaps(GapCause.UNLISTED))
+            return was_parent_read and (record is None or _is_declared_value_known(record, path))
+
+        has_unresolved_token = resource.cause is NotComparedCause.UNRESOLVED_TOKEN
+        is_partly_compared = has_unresolved_token or any(gap.fixable for gap in resource.gaps)
         if is_partly_compared and record:
-            declared = _get_enclosing_value(record.properties, path)
-            return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
-        return resource.cause in (None, NotComparedCause.READ_FAILED)
+            return _is_declared_value_known(record, path)
+        return resource.cause is None
 
     def confirms_end(self, finding: TrackedFinding) -> bool:
-        """Return whether this scan confirms that a closed finding is absent, or is still ignored."""
+        """Return whether this scan confirms that a closed finding is absent, or is still ignored.
+
+        Absence confirms nothing if a rule hides the value, or if the snapshot that showed it was lost.
+        """
         lacks_snapshot = finding.evidence.from_snapshot and self.document.snapshot_reset
         is_ignored = SuppressionKind.RULE in self._find_suppressions(finding)
         if finding.state is FindingState.IGNORED:
@@ -150,24 +169,37 @@ class ScanEvidence:
         return None
 
     def find_end(self, finding: TrackedFinding) -> FindingEnd | None:
-        """Return the end of an open or ignored finding that is now missing or suppressed, if it is proved."""
+        """Return how an open or ignored finding ended, or None if the scan does not prove an end.
+
+        Call it for a finding that the scan does not report as open. The first case that applies decides:
+
+        1. An acceptance or a rule hides the live value. That needs no further proof.
+        2. The resource was not compared, so nothing is proved.
+        3. It stands for a failed or incomplete scan, or is now a routine change. It is resolved.
+        4. The stack was destroyed, or the scan has a proof in `ScanInputs.ends`.
+        """
         if hidden := self._find_hidden_end(finding):
             return hidden
         if not self.was_compared(finding.logical_id):
             return None
         if finding.is_scan_health or self.find_routine(finding):
             return FindingEnd(FindingState.RESOLVED)
+        return self._find_proved_end(finding)
 
+    def _find_proved_end(self, finding: TrackedFinding) -> FindingEnd | None:
         end = self.inputs.ends.get(finding.key)
         if self.document.destroyed:
+            # A finding without a path is about a deleted resource, so it leaves no live value behind.
             end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
-        if end is None or end == FindingEnd(FindingState.RESOLVED):
+        if end is None or end == _MATCHES_AGAIN:
             return end
-        if self.document.during_deployment or self._has_changing_owner(finding):
-            # A running deployment saves incomplete states, and may still roll back.
+
+        # A running deploy saves incomplete states and may still roll back, so all other ends wait for it.
+        if self.document.during_deployment or self._may_other_stack_be_changing(finding):
             return None
-        if end.remains_live and not end.note:
-            return self._check_departure(finding, end)
+        has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
+        if has_left_stack and end.remains_live:
+            return self._warn_if_retained(finding, end)
         return end
 
     def _find_hidden_end(self, finding: TrackedFinding) -> FindingEnd | None:
@@ -192,8 +224,11 @@ class ScanEvidence:
                 return other.suppression.author
         return ""
 
-    def _check_departure(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
-        """A deployment can retain the resource that it removes or replaces, or fail to delete it."""
+    def _warn_if_retained(self, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
+        """Return the end of a finding whose resource left the stack, with a warning unless it was deleted.
+
+        A deploy can retain the resource that it removes or replaces, or fail to delete it.
+        """
         note = f"{END_REASONS[end.state]}; {_MAY_EXIST}"
         key = (finding.logical_id, finding.resource.physical_id)
         if key not in self._deleted:
@@ -218,14 +253,18 @@ class ScanEvidence:
         is_reported = any(not other.suppression for other in self._find_reported(finding))
         return not is_reported and self.was_compared(finding.logical_id, path)
 
-    def _has_changing_owner(self, finding: TrackedFinding) -> bool:
-        """Return whether a deployment is running in another stack that attaches to the finding's property."""
+    def _may_other_stack_be_changing(self, finding: TrackedFinding) -> bool:
+        """Return whether a deploy of another stack may be changing the finding's property.
+
+        For example, that stack attaches a policy to this stack's role.
+        """
         record = self.inputs.records.get(finding.logical_id)
         stacks = self.inputs.other_stacks
         path = parse_path(finding.path)
         if not record or not path:
             return False
         owners = find_foreign_attachments(record, str(path[0]), stacks)
+        # The answer is unknown while that stack is being deployed, and no otherwise.
         return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
 
     @cached_property
@@ -253,8 +292,14 @@ def digest_live_value(value: Any) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:32]
 
 
+def _is_declared_value_known(record: ResourceState, path: Path) -> bool:
+    """Return whether the resource's id is usable, and the value has no unknown part or dynamic reference."""
+    declared = _get_enclosing_value(record.properties, path)
+    return not (record.id_error or has_unknown(declared) or "{{resolve:" in repr(declared))
+
+
 def _get_enclosing_value(value: Any, path: Path) -> Any:
-    """Return the value at a path, or the list or text that the path leads into."""
+    """Return the value at a path, or the list or text that the path leads into. None for an empty path."""
     for step in path:
         if isinstance(value, Mapping):
             value = value.get(step)

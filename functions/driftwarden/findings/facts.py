@@ -116,6 +116,10 @@ class AccountRecord(FactRecord):
 
 
 def _continue_problem(previous: Problem | None, found: Problem) -> Problem:
+    """Merge a found problem with its stored form. A return or a higher severity gives it a new revision.
+
+    Runs are counted only for lost watch, which becomes urgent after `RUNS_BEFORE_URGENT` of them.
+    """
     if previous is None:
         return found
     if previous.ended_at:

@@ -15,10 +15,12 @@ def track_failure(before: FindingHistory, after: FindingHistory, document: ScanR
     if origin is None or document.during_deployment or origin.failed_status == before.failed_status:
         return after
     after = after.model_copy(update={"failed_status": origin.failed_status})
-    # Release 0.5.0 announced a failure as an incomplete scan.
+    # Release 0.5.0 announced a failure as an incomplete scan. If that finding is open and the stack has not
+    # changed since, subscribers already know.
     has_gap = any(finding.logical_id == COVERAGE_GAP_ID for finding in before.open_findings)
     was_announced = has_gap and before.revision == origin.etag
-    if origin.failed_stack != document.stack or was_announced:
+    has_failed_itself = origin.failed_stack == document.stack
+    if not has_failed_itself or was_announced:
         return after
     message = (
         f"The stack is {origin.failed_status}. Its remaining resources are still scanned, but findings "

@@ -1,6 +1,7 @@
 """Decides whether an incomplete scan is news.
 
-One finding stands for all gaps of a stack that the user can clear. It changes only if a gap is added. For
+A gap is a value that was not compared. One finding stands for all gaps of a stack that the user can clear.
+A finding alerts again when its digest changes, so this one gets a new digest only if a gap is added. For
 example, a denied read of a bucket's policy is news even if the read of its analytics was denied before.
 """
 
@@ -15,6 +16,7 @@ from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.document import ScanReport
 
 _DIGEST_LENGTH: Final = 12
+_WHOLE_RESOURCE: Final = ()
 
 
 def digest_gaps(resources: Iterable[ResourceResult]) -> tuple[str, ...]:
@@ -22,7 +24,7 @@ def digest_gaps(resources: Iterable[ResourceResult]) -> tuple[str, ...]:
     digests = set()
     for resource in filter(is_incomplete, resources):
         paths = [gap.path for gap in resource.gaps if gap.fixable and not gap.acknowledged_by]
-        for path in paths or [()]:
+        for path in paths or [_WHOLE_RESOURCE]:
             digests.add(digest_live_value([resource.logical_id, *path])[:_DIGEST_LENGTH])
     return tuple(sorted(digests))
 
@@ -47,8 +49,11 @@ def follow_gaps(
     if document.is_partial:
         if not has_new_gap:
             return None
+        # A partial scan cannot show that the gaps of other resources have closed, so they are kept.
         all_gaps = tuple(sorted({*previous.value.gaps, *found.value.gaps}))
         found = replace(found, value=replace(found.value, gaps=all_gaps))
+
+    # Alerts describe the last confirmed value, so keeping its digest prevents another alert.
     confirmed = previous.revisions.current
     if confirmed is None or not previous.value.gaps:
         return found

@@ -56,6 +56,8 @@ def apply_scan(
     after = before.model_copy(update={"findings": findings, "suppressed": suppressed})
     after = _record_scan(after, document)
 
+    # The order matters. Lost watch needs the coverage from before this scan, withheld reads need the notices
+    # about coverage, and `track_notices` sorts and limits the notices of all earlier steps.
     after = track_lost_watch(after, document)
     after = check_reverts(after, evidence)
     after = track_coverage(after, evidence)
@@ -109,7 +111,10 @@ def _is_conclusive(document: ScanReport) -> bool:
 
 
 def _find_recheck_time(history: FindingHistory, document: ScanReport) -> str:
-    """Return `FindingHistory.recheck_at` after a scan. Only a conclusive full scan clears the old time."""
+    """Return when a deploy's side effects must be checked again, or "".
+
+    Only a conclusive full scan clears the old time.
+    """
     times = list(document.side_effects.values())
     if document.is_partial or not _is_conclusive(document):
         times.append(history.recheck_at)
@@ -117,11 +122,12 @@ def _find_recheck_time(history: FindingHistory, document: ScanReport) -> str:
 
 
 def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str, str]:
-    """Return `FindingHistory.read_at` after a scan."""
+    """Return the start of the last scan that compared each resource, by logical id."""
     if not _is_conclusive(document):
         return history.read_at
 
-    # A side effect can still turn out to be an edit, whose author wrote before the scans that listed it.
+    # Authors are searched for from a resource's read time on, so it must not advance past an unseen edit. An
+    # unread resource can have one, and what looks like a deploy's side effect can turn out to be one.
     unsettled = set(document.side_effects)
     for resource in document.resources:
         if resource.cause not in (None, NotComparedCause.UNRESOLVED_TOKEN):

@@ -19,7 +19,8 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
     """
     if document.is_partial or document.during_deployment:
         return history
-    is_unreadable = _has_read_nothing(document) and any(history.coverage.values())
+    was_compared_before = any(history.coverage.values())
+    is_unreadable = _has_read_nothing(document) and was_compared_before
     has_failed = bool(document.error) and not document.destroyed
     count = 0
     if is_unreadable or has_failed:
@@ -29,6 +30,7 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
     found = []
     if is_unreadable and count >= RUNS_BEFORE_URGENT:
         found.append(_describe_problem(history, document))
+    # A failed scan does not show that the resources are readable again, so it cannot end the problem.
     return history.track_problems(found, lambda p: p.key == _KEY and not has_failed, document.finished_at)
 
 

@@ -1,4 +1,9 @@
-"""A finding as it is tracked across scans."""
+"""A finding as it is tracked across scans.
+
+A finding is one difference between an expected and a live value. Each new value and each end gets a revision
+number, which alerts refer to. A change is confirmed once it has that number. One that a running deploy may
+explain is pending until then.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
@@ -222,7 +227,11 @@ class TrackedFinding:
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether it needs proof to end. One that only a running deployment showed can be a step of that."""
+        """Whether it counts as real, so that a scan needs proof to end it.
+
+        One that was seen only during a deploy may be a step of that deploy. It counts only if it has a
+        revision or is critical.
+        """
         if not self.evidence.is_provisional:
             return True
         return self.revisions.current is not None or self.level is SeverityLevel.CRITICAL

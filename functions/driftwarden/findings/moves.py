@@ -1,4 +1,9 @@
-"""Carries a finding over when it gets another logical id, or when its path or value becomes masked."""
+"""Carries a finding over when it gets another logical id, or when its path or value becomes masked.
+
+A finding's key is derived from its logical id and path, and its digest from its redacted value. Both can
+change while nothing changes in AWS, for example when a deploy turns a value into a secret. The scan
+recognizes such a finding, and names the stored one in `evidence.previous_key`.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +63,8 @@ def _index_by_previous_key(history: FindingHistory, document: ScanReport) -> dic
         if finding.evidence and finding.evidence.previous_key:
             reported[finding.evidence.previous_key] = finding
 
-    # When masked paths are numbered anew, each number stays with its key.
+    # Paths that look the same when masked are told apart by a number, which can shift between scans. A move
+    # onto the key of such an open finding would overwrite it, so that move is dropped.
     masked_keys = {finding.key for finding in history.open_findings if MASK in finding.path}
     for previous_key, finding in list(reported.items()):
         key = document.get_key(finding)
@@ -88,10 +94,12 @@ def _has_same_value(finding: TrackedFinding, reported: Finding) -> bool:
         return False
     if evidence.is_unchanged:
         return True
+    # Two secrets look the same when redacted, so the hash of the real value must not have changed either.
     return has_redacted_value(finding.digest, reported) and not evidence.has_new_hash
 
 
 def _close(finding: TrackedFinding, moved: TrackedFinding, document: ScanReport) -> TrackedFinding:
+    """Close the old key. The revisions went to the new key, so this end causes no alert."""
     return replace(
         finding,
         state=FindingState.REMOVED,

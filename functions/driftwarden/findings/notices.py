@@ -2,6 +2,9 @@
 
 A notice is pending until it is sent. It is active while scans keep reporting its cause, such as an accepted
 critical finding. An active notice does not become pending again.
+
+A notice is news other than drift. One about a hidden finding is identified by its fingerprint, which is the
+finding's key and the digest of its value. Any other is identified by its message.
 """
 
 from __future__ import annotations
@@ -70,7 +73,7 @@ def _identify(notice: Notice) -> str:
 def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str]:
     """Return the fingerprints and messages that need no further notice."""
     announced = {_identify(notice) for notice in after.active_notices}
-    announced.update(_iter_further_values(before, after))
+    announced.update(_iter_known_as_ignored(before, after))
 
     for finding in before.suppressed:
         # These may have no active notice. A scan may have been unable to compare an accepted path, and
@@ -87,8 +90,11 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
     return announced
 
 
-def _iter_further_values(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of high findings that a rule is already known to hide, whatever their value."""
+def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of ignored findings that had a notice, perhaps for another value.
+
+    A rule that hides a changing value is announced once. Only a critical finding has a notice for each value.
+    """
     announced = {notice.fingerprint for notice in before.active_notices}
     ignored = {
         f.key for f in before.suppressed if f.state is FindingState.IGNORED and f.fingerprint in announced
@@ -116,7 +122,13 @@ def _iter_suppression_notices(document: ScanReport) -> Iterator[Notice]:
 
 
 def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
-    """Say what hides or lowers a finding whose own severity is `level`, or "" if that needs no notice."""
+    """Say what hides or lowers a finding whose own severity is `level`, or "" if that needs no notice.
+
+    - An acceptance always needs a notice.
+    - Another stack's declaration needs one for a critical finding.
+    - An ignore rule or a severity override needs one for a high or critical finding. Exempt are rules for a
+      tool's routine changes (`managed_by`), for one role (`author`), and for a named value below critical.
+    """
     suppression = finding.suppression
     if suppression and suppression.kind is SuppressionKind.ACCEPTANCE:
         return format_suppression(suppression)  # Unlike a rule, it is not announced when it is written.

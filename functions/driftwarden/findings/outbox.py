@@ -33,6 +33,7 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
 
     logged = {}
     lines_by_day = defaultdict(list)
+    # A key can be in several lists. An open finding wins over a suppressed one, and that over a closed one.
     for key, finding in (findings | suppressed | still_open).items():
         last = history.logged.get(key, "")
         is_logged_as_closed = bool(last) and not last.startswith(EventType.OPENED)
@@ -87,18 +88,27 @@ def _format_marker(finding: TrackedFinding) -> str:
 
 
 def _derive_events(finding: TrackedFinding, last: str, now: str) -> Iterator[tuple[str, EventType]]:
-    """Yield the time and type of each event between the marker `last` and the finding's present state."""
+    """Yield the time and type of each event between the marker `last` and the finding's present state.
+
+    `last` is "" for a finding that was never logged. That one first gets OPENED, unless it was suppressed
+    from the start. Then at most one event follows:
+
+    - Open with the same severity and value, but another author: ATTRIBUTED.
+    - Closed, with another status, severity or value: ENDED, ACCEPTED or IGNORED.
+    - Still open, with another severity or value: CHANGED.
+    - Open again: OPENED.
+    """
     marker = _format_marker(finding)
     status = _get_status(finding)
     was_never_open = finding.suppression and finding.timeline.first_seen == finding.timeline.since
     is_same_status = last.split()[:1] == marker.split()[:1]
-    is_same_value = last.split()[:2] == marker.split()[:2]
+    is_same_status_and_value = last.split()[:2] == marker.split()[:2]
     if not last and not was_never_open:
         yield finding.timeline.first_seen, EventType.OPENED
     if status is EventType.OPENED and not last:
         return
 
-    if is_same_value:
+    if is_same_status_and_value:
         if status is EventType.OPENED and last != marker and finding.attribution.who:
             yield now, EventType.ATTRIBUTED
     elif status is not EventType.OPENED:

@@ -2,6 +2,9 @@
 
 A difference that only a running deployment shows can be a step of that deployment. It stays pending, and gets
 a number only if it lasts.
+
+For example, a port is opened (revision 1), widened (2) and closed (3). `Revisions.current` is the value of
+the last revision, or None if that is an end. `pending_since` is "" unless a change is waiting for its number.
 """
 
 from __future__ import annotations
@@ -21,7 +24,11 @@ MAX_DEFERRAL: Final = timedelta(hours=1)
 
 
 def confirm_value(finding: TrackedFinding, document: ScanReport) -> TrackedFinding:
-    """Return a finding that the scan reported, with a new revision if it opened, changed or got worse."""
+    """Return a finding that the scan reported, with a new revision if it opened, changed or got worse.
+
+    The revision waits during this stack's deploy. A new finding also waits for another stack's deploy that
+    may declare its value.
+    """
     current = finding.revisions.current
     is_known = (
         current is not None and current.digest == finding.digest and current.level.is_at_least(finding.level)
@@ -52,10 +59,12 @@ def confirm_end(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFindi
     """Return a closed finding with a revision for its end, and with whether this scan confirms that end."""
     document = evidence.document
     is_unchecked = not evidence.confirms_end(finding)
-    was_exposed = finding.revisions.pending_since and finding.level is SeverityLevel.CRITICAL
-    if was_exposed and finding.state is FindingState.RESOLVED:
-        # It waited for another stack, which has not declared the value.
+    was_pending_critical = finding.revisions.pending_since and finding.level is SeverityLevel.CRITICAL
+    if was_pending_critical and finding.state is FindingState.RESOLVED:
+        # It waited for another stack, which never declared the value. The exposure was real, so it gets a
+        # revision and an alert although it is over.
         finding = add_value(finding, finding)
+    # Only a value that has a revision needs one for its end.
     if finding.revisions.current is None:
         finding = _revise(finding, pending_since="")
     elif _may_be_deployment_step(finding, document):
@@ -66,7 +75,10 @@ def confirm_end(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFindi
 
 
 def add_value(finding: TrackedFinding, seen: TrackedFinding) -> TrackedFinding:
-    """Return a finding with a revision for the value and rating of `seen`."""
+    """Return a finding with a revision for the value and rating of `seen`.
+
+    An earlier value is kept only if it was more severe (a lower rank), because its alert may still be unsent.
+    """
     revisions = finding.revisions
     value = ConfirmedValue(
         revision=revisions.number + 1,
@@ -99,6 +111,7 @@ def discard_values(finding: TrackedFinding) -> TrackedFinding:
 
 
 def _may_be_deployment_step(finding: TrackedFinding, document: ScanReport) -> bool:
+    """Return whether a change waits for a running deploy. A critical or overdue one does not."""
     now = document.finished_at
     return (
         bool(document.during_deployment)

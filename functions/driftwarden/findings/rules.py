@@ -1,4 +1,8 @@
-"""The record of a rule file's rules, which all scans that read the file share."""
+"""Remembers the rules of a rule file, so that each added or removed rule is announced once.
+
+All scans that read the file share one `RuleRecord`, which names a rule by its id (`identify_rule`). Each
+stack's history also lists the rules for that stack, by digest (`digest_rule`). An id starts with the digest.
+"""
 
 import hashlib
 import re
@@ -68,12 +72,14 @@ class RuleRecord(FactRecord):
         added = []
         for key, rule in rules.items():
             has_moved = is_reordered and key in overrides
+            # The record started with this rule, but the stack's last scan lacked it, so it is unannounced.
             was_missed = history is not None and key in self.inherited and _is_new_to_stack(rule, history)
             if key not in self.rules or has_moved or was_missed:
                 added.append(key)
 
         removed = {key: text for key, text in self.rules.items() if key not in rules}
         if history and history.rules:
+            # A rule that only the stack remembers was removed before the record was created.
             known = set(self.add_seen(rules))
             removed |= {digest: text for digest, text in history.rules.items() if digest not in known}
         return added, removed
@@ -105,7 +111,10 @@ def describe_rule(rule: FileRule) -> str:
 
 
 def rate_removal(description: str) -> SeverityLevel:
-    """Return the severity of removing a rule. Without an override, its findings can fall to any level."""
+    """Return the severity of removing a rule. Without an override, its findings can fall to any level.
+
+    A removed override, such as `rate P-SG-ADMIN as high at ...`, has the level that it set. Any other is low.
+    """
     match = re.match(r"rate \S+ as (critical|high|medium) ", description)
     if match:
         return SeverityLevel(match[1])

@@ -1,4 +1,11 @@
-"""Decides when a stack of a fleet needs a full scan, and when change events stop starting scans."""
+"""Decides when a stack of a fleet needs a full scan, and when change events stop starting scans.
+
+A full scan reads all resources, at least once a day. There are two kinds of partial scan. A service scan is
+scheduled, and reads the resources of the services for which CloudTrail shows a write. An event scan reads the
+resources that a change event names.
+
+A stack's revision identifies its deployed state. Storing `_NEEDS_FULL_SCAN` in its place forces a full scan.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +28,7 @@ SLOTS_PER_REGION: Final = 4
 """Times of day at which a region's stacks are scanned. Each run pays for every region that has a scan."""
 MAX_QUIET_SCANS: Final = 3
 """After this many event scans without news, a stack's events wait for its next scheduled scan."""
+_NEEDS_FULL_SCAN: Final = ""
 _TEMPORARY_FAILURE: Final = re.compile(
     f"got no response|failed with (Internal|ServiceUnavailable|{'|'.join(sorted(THROTTLING_CODES))})"
 )
@@ -52,24 +60,25 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
     """Return `after` with the fields that decide when the stack is scanned next."""
     document = evidence.document
     inputs = evidence.inputs
+    is_service_scan = document.is_partial and bool(inputs.services)
+    is_event_scan = document.is_partial and not inputs.services
 
     update: dict[str, object] = {"quiet_scans": 0}
     if not document.is_partial:
         update["revision"] = inputs.revision
         update["expires_on"] = _find_next_expiry(evidence)
         update["services"] = dict(inputs.services)
-    elif inputs.services:
+    elif is_service_scan:
         update["services"] = {**(before.services or {}), **inputs.services}
     elif _has_news(before, after):
         update["quiet_scans"] = before.quiet_scans
     else:
         update["quiet_scans"] = before.quiet_scans + 1
 
-    is_event_scan = document.is_partial and not inputs.services
     if not document.error and not is_event_scan:
         update["waiting_event"] = ""
     if _may_have_missed_edit(before, document) or document.during_deployment or not inputs.revision:
-        update["revision"] = ""  # The next run scans the whole stack.
+        update["revision"] = _NEEDS_FULL_SCAN
     return after.model_copy(update=update)
 
 
@@ -83,11 +92,15 @@ def _find_next_expiry(evidence: ScanEvidence) -> str:
 
 
 def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
-    """Return whether a failed read may hide a recent edit, which must not wait for the daily scan."""
+    """Return whether a failed read may hide a recent edit, which must not wait for the daily scan.
+
+    A partial scan is started by a write, so each failed read counts. A full scan counts only if it was itself
+    a retry, and the failure is temporary.
+    """
     reasons = [resource.reason for resource in document.resources if is_incomplete(resource)]
     if document.is_partial:
         return bool(reasons)
-    is_retry = bool(before.scanned_at) and not before.revision
+    is_retry = bool(before.scanned_at) and before.revision == _NEEDS_FULL_SCAN
     return is_retry and any(map(_TEMPORARY_FAILURE.search, reasons))
 
 
@@ -96,12 +109,17 @@ def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:
         return True
     if finding.is_open and finding.is_scan_health:
         # An incomplete scan is retried once. A denied read would otherwise cost a scan in every run.
-        return finding.logical_id == SCAN_FAILURE_ID or finding.timeline.since >= history.scanned_at
+        is_not_retried_yet = finding.timeline.since >= history.scanned_at
+        return finding.logical_id == SCAN_FAILURE_ID or is_not_retried_yet
     return False
 
 
 def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether an alert waits for a scan: another stack may explain it, or a partial scan missed it."""
+    """Return whether an alert waits for a full scan.
+
+    An open finding waits if a deploy may explain it. A closed one waits if its end is unsent, and the last
+    scan was partial and could not check that end.
+    """
     if finding.is_open:
         return bool(finding.revisions.pending_since) and finding.state is not FindingState.UNKNOWN
     was_partial = history.updated_at > history.scanned_at
@@ -115,7 +133,10 @@ def _needs_author_lookup(history: FindingHistory, finding: TrackedFinding) -> bo
 
 
 def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
-    """Return whether an author was awaited, or a finding opened, changed or closed without only switching."""
+    """Return whether an author was awaited, or a finding opened, changed or closed without only switching.
+
+    A finding is switching if it keeps returning to values that were already announced.
+    """
     if any(awaits_author(before, finding) for finding in before.findings):
         return True
     known = {(f.key, f.digest, f.is_open) for f in before.findings}

@@ -2,6 +2,13 @@
 
 A finding that the scan reports is new, changed or persisting. One that it does not report closes only if the
 scan proves its end. For example, an open finding on a queue that could not be read becomes unknown.
+
+Terms:
+    Digest: Identifies a finding's live value.
+    Revision: A numbered new value or end of a finding. Alerts are sent for revisions, so `discard_values`
+        closes a finding without an alert.
+    Suppressed: Hidden by an acceptance or an ignore rule. The history lists these findings separately.
+    Routine change: One that the tool which manages the stack is known to make.
 """
 
 from collections.abc import Iterator, Mapping
@@ -72,6 +79,7 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
         key = document.get_key(reported)
         findings.pop(key, None)
         old = previous.get(key)
+        # An exception is a person's acceptance or ignore rule.
         if reported.suppression and reported.suppression.is_exception:
             finding = _suppress(convert_finding(reported, document), reported.suppression, before)
             if key in known:
@@ -110,6 +118,7 @@ def _update_reported(
             finding = _change_timeline(finding, is_initial=True)
         reported[finding.key] = finding
 
+    # A value that was suppressed before is no new edit: its acceptance or rule has ended, or is unreadable.
     for old in before.suppressed:
         new = reported.get(old.key)
         if new is None or new.state is not FindingState.NEW or new.digest != old.digest:
@@ -212,10 +221,11 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence) -> TrackedF
 
 
 def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence) -> TrackedFinding:
+    """Close a finding. Its end gets no alert if it would tell subscribers nothing new."""
     finding = close_finding(previous, end.state, evidence.document.finished_at)
     suppression = evidence.get_suppression(previous, end.state)
 
-    if end.state is FindingState.IGNORED and _needs_no_end(previous, suppression):
+    if end.state is FindingState.IGNORED and _needs_no_end_alert(previous, suppression):
         # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
         # The finding is new again once that is undone.
         finding = discard_values(finding)
@@ -231,7 +241,7 @@ def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence
     return replace(finding, suppression=suppression, closure=closure)
 
 
-def _needs_no_end(finding: TrackedFinding, suppression: Suppression | None) -> bool:
+def _needs_no_end_alert(finding: TrackedFinding, suppression: Suppression | None) -> bool:
     """Return whether a setting hides the finding, or a rule hides one that was never above low."""
     if suppression is None:
         return True

@@ -15,7 +15,10 @@ _ACCOUNT_ID: Final = re.compile(r'(?<=[":])\d{12}(?=[\\":.])')
 
 
 def digest_variant(finding: Finding, document: ScanReport) -> str:
-    """Hash a finding's path and redacted live value, without the names of its resource and stack."""
+    """Hash a finding's path and redacted live value, without the names of its resource and stack.
+
+    The same edit then has the same hash in each stack, such as `Shop-logs` in Shop and `Blog-logs` in Blog.
+    """
     physical_id = document.get_identifiers(finding).get("physicalId", "")
     own_name = re.split(r"[:/]", physical_id)[-1]
     names = [physical_id, own_name, document.stack, finding.logical_id, document.account, document.region]

@@ -1,4 +1,8 @@
-"""Announces once that the scanner's role may not read a value, because it is data."""
+"""Announces once that the scanner's role may not read a value, because it is data.
+
+Such a read is called withheld. `FindingHistory.withheld_reads` lists the resources that were announced. A
+resource leaves the list once it is readable, so a later denial is announced again.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ def track_withheld_reads(history: FindingHistory, document: ScanReport) -> Findi
         for notice in history.pending_notices
         if notice.kind == "coverageLost" and notice.severity is SeverityLevel.HIGH
     )
-    current = {name for name in history.withheld_reads if not document.covers(name)}
+    still_withheld = {name for name in history.withheld_reads if not document.covers(name)}
     notices = []
     for resource in document.resources:
         name = resource.logical_id
@@ -32,8 +36,8 @@ def track_withheld_reads(history: FindingHistory, document: ScanReport) -> Findi
             notices.append(_build_notice(name, reasons))
         # A read that failed for another reason does not show that the gap has closed.
         if reasons or (name in history.withheld_reads and is_incomplete(resource)):
-            current.add(name)
-    return history.add_notices(notices).model_copy(update={"withheld_reads": sorted(current)})
+            still_withheld.add(name)
+    return history.add_notices(notices).model_copy(update={"withheld_reads": sorted(still_withheld)})
 
 
 def _build_notice(logical_id: str, reasons: list[str]) -> Notice:
