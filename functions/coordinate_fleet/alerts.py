@@ -1,4 +1,10 @@
-"""The two occasions on which a fleet delivers its alerts: the end of a run, and a request from a scan."""
+"""The two occasions on which a fleet delivers its alerts: the end of a run, and a request from a scan.
+
+A run loads only the histories that may have something to send, which each stack's status row shows.
+
+`StackInventory` is the list of the fleet's stacks. An inventory alert is the one message with the first
+findings of the `initial_stacks`.
+"""
 
 from __future__ import annotations
 
@@ -82,12 +88,12 @@ def send_run_alerts(
     )
     unscanned = {row.stack_id for row in rows if row.resources is None}
 
-    def end_inventory(after: AlertState, failed: Collection[StackId]) -> AlertState:
+    def update_initial_stacks(after: AlertState, failed: Collection[StackId]) -> AlertState:
         """Keep a stack for the next inventory only if its first findings have not been sent."""
         pending = (stack for stack in situation.initial_stacks if stack in unscanned or stack in failed)
         return after.model_copy(update={"initial_stacks": sorted(map(build_stack_path, pending))})
 
-    sender.send(state, updates, situation, end_inventory)
+    sender.send(state, updates, situation, update_initial_stacks)
 
 
 def _find_reminded_owners(

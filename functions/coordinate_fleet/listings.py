@@ -48,6 +48,8 @@ _LISTING_SECONDS: Final = 240
 _STEP_SECONDS: Final = 600
 """Limit for listing and event history together. It allows 125 pages at four seconds each, and leaves
 discovery a third of Lambda's timeout."""
+_ALL_REGIONS: Final = ""
+"""The key in `StackListing.problems` for a failure of the whole source."""
 _ACCOUNTS_PER_SHARD: Final = 25
 _MAX_SHARDS: Final = 40
 """The concurrency limit of an inline Map state."""
@@ -102,7 +104,9 @@ def collect_listings(
     accounts = _load_accounts(bucket, event)
     sources = resolve_sources(event, environment, accounts)
     marks = []
-    failed = StackListing((), {"": "The step that lists it failed. Check the log of the fleet function."})
+    failed = StackListing(
+        (), {_ALL_REGIONS: "The step that lists it failed. Check the log of the fleet function."}
+    )
     listings = dict.fromkeys(sources, failed)
     for number in event.shards:
         if body := bucket.get_body(build_run_key(event.name, event.run, f"listings/{number}.json")):
@@ -178,7 +182,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
     in_use = {(member.role_arn, member.source) for member in previous.members}
 
     def list_source(source: StateSource) -> StackListing:
-        # The stacks in a deleted state bucket may still exist.
+        # The stacks in a deleted state bucket may still exist, so a source that had stacks must be readable.
         is_required = source.is_required or (source.role_arn, source.kind) in in_use
         timeout = min(_LISTING_SECONDS, deadline - time.monotonic())
         clients = create_discovery_clients(source.role_arn, source.fleet, timeout)
@@ -189,7 +193,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
         except Exception as error:  # The account controls what is parsed here.
             if not isinstance(error, DriftwardenError):
                 logger.exception("Listing %s failed", source)
-            return StackListing((), {"": redact_message(summarize_error(error))})
+            return StackListing((), {_ALL_REGIONS: redact_message(summarize_error(error))})
         finally:
             # Lambda allows 1,024 file descriptors.
             clients.close_connections()
@@ -210,7 +214,8 @@ def _read_marks(
     timeout = deadline - time.monotonic()
     stored = {(m.account, m.region): m for m in previous.marks}
     clients = {s.account: create_discovery_clients(s.role_arn, event.name, timeout) for s in listings}
-    # The keys in a state bucket name any region. Without marks, its stacks are scanned fully.
+    # A key in a state bucket can name a region that does not exist, so only known regions are read. A stack
+    # in any other region has no marks, and gets a full scan.
     known = set(get_default_clients().list_known_regions("cloudtrail"))
     places: set[_Location] = set()
     for source, listing in listings.items():

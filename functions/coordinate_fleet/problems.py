@@ -40,6 +40,7 @@ def track_discovery(
     notices = [*_describe_unselected(changes.unselected)]
     if corruption:
         notices.append(Notice(kind="corruptObject", message=corruption))
+    # Discovery checks all problems of the fleet but these two, so any other that it did not find has ended.
     return state.add_notices(notices).track_problems(found, lambda p: p.key not in (_UNSCANNED, CHAT), now)
 
 

@@ -1,4 +1,10 @@
-"""Decides which stacks a run scans, and limits each account's share of the run."""
+"""Decides which stacks a run scans, and limits each account's share of the run.
+
+Terms:
+    Member: A stack of the fleet. Its `due_since` is when it began to wait for a scan, or "".
+    Marks: The services for which CloudTrail shows a write, in one account and region. A stack that needs no
+        full scan gets a partial scan of these services, or none.
+"""
 
 from __future__ import annotations
 
@@ -178,7 +184,7 @@ def group_scans(event: FleetEvent, scans: Sequence[DueScan], accounts: int) -> l
 
 def compute_deadline(event: FleetEvent) -> str:
     """Return the time after which the run starts no scan, so that its summary and alerts are not delayed."""
-    # Three quarters of the schedule's rate. The interval includes a flexible window of another quarter.
+    # The limit is 3/4 of the schedule's rate. With its flexible window, the interval is 5/4 of that rate.
     limit = min(max(timedelta(minutes=event.interval_minutes) * 3 / 5, _MIN_RUN_TIME), _MAX_RUN_TIME)
     return format_timestamp(datetime.now(UTC) + limit)
 

@@ -1,4 +1,11 @@
-"""Loads the facts of a fleet and its stacks for `deliver`. It needs no scan."""
+"""Loads the facts of a fleet and its stacks for `deliver`. It needs no scan.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Incident: A page whose end has not been sent.
+    Considered stack: This delivery tried to read its history.
+    Loaded stack: Its history was read and can show that a finding has ended, so its incidents may end.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The last step of a scan: a listed stack delivers its alerts, and a fleet's stack asks the fleet to."""
+"""The last step of a scan: a listed stack delivers its alerts, and a fleet's stack asks the fleet to.
+
+A listed stack is named in the configuration, and has its own scanner. A fleet discovers its stacks, and
+groups their alerts.
+"""
 
 from __future__ import annotations
 
@@ -131,6 +135,7 @@ def _list_role_problems(scan: StoredScan, account: str, now: str) -> list[Proble
     document = scan.report.document
     if document.error is None or not document.is_role_denied:
         return []
+    # The problem pages from its second run on, so a higher count is not needed.
     failed_runs = 1
     if scan.had_failed and not document.is_partial:
         failed_runs = 2

@@ -53,7 +53,8 @@ def track_nested_stacks(
         nested: The stacks to scan next. Those that earlier scans found are added.
         is_recorded: Every step of the scan succeeded.
     """
-    # A failure would affect the nested stacks too.
+    # The root's history remembers the nested stacks. The root's scan adds them to the list, unless it failed,
+    # because theirs would fail too. The last scan of a destroyed nested stack removes its name.
     if context.tracks_nested and (history.destroyed_at or not document.error):
         nested[:] = sorted({*nested, *(replace(context.stack.ref, name=name) for name in history.nested)})
     elif document.destroyed and context.stack != context.root and is_recorded:

@@ -1,4 +1,11 @@
-"""Scope and timing of partial scans, which CloudTrail write events or a fleet's marks trigger."""
+"""Decides which resources a partial scan reads, and when it is skipped, postponed or repeated.
+
+An event scan reads the resources that CloudTrail write events name (`event.touched`). A service scan is part
+of a fleet's run, and reads the resources that match the marks in `event.services`. A mark names a service
+that had a write, such as `sqs.amazonaws.com`, or a narrower part of it.
+
+`event.postponed` counts how often the request was queued again, and selects the next delay.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +65,11 @@ def postpone(event: ScanEvent, writes: Sequence[ResourceWrite], queue: str) -> N
 
 
 def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHistory) -> None:
-    """Queue a rescan of deferred findings, side effects and awaited authors. If that fails, a run does it."""
+    """Queue another scan of what this one could not decide. If that fails, the next run scans it.
+
+    That is a finding that a deploy may explain, a change that looks like a deploy's side effect, or a finding
+    whose author CloudTrail does not show yet.
+    """
     scanned = [finding for finding in history.findings if document.covers(finding.logical_id)]
     deferred_ids = {finding.logical_id for finding in scanned if _is_deferred(finding, document)}
     awaited_ids = {finding.logical_id for finding in scanned if awaits_author(history, finding)}
@@ -148,7 +159,7 @@ def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
         ScanSkipped: No relevant write remains.
     """
     if event.services:
-        marked = [name for name, found in _list_sources(state).items() if found.intersection(event.services)]
+        marked = [name for name, found in _index_marks(state).items() if found.intersection(event.services)]
         return ResourceSelector(paths=dict.fromkeys(marked, ()))
     if not event.is_event_scan:
         return ResourceSelector()
@@ -169,11 +180,11 @@ def list_read_services(event: ScanEvent, state: StackState) -> set[str]:
     """Return each mark, such as an `eventSource`, of which the scan reads all resources."""
     if event.is_event_scan:
         return set()
-    services = set[str]().union(*_list_sources(state).values())
+    services = set[str]().union(*_index_marks(state).values())
     return services.intersection(event.services) or services
 
 
-def _list_sources(state: StackState) -> dict[str, set[str]]:
+def _index_marks(state: StackState) -> dict[str, set[str]]:
     records = (record for record in state.records.values() if should_read(record.resource_type))
     return {record.logical_id: list_resource_marks(record) for record in records}
 

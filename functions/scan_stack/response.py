@@ -23,17 +23,19 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     location = stored.report.location
     history = stored.history.record
     errors = [*stored.errors, *alerts.errors]
-    has_failed = alerts.has_failed or not (alerts.sent or location)
-    if document.is_role_denied and not has_failed:
+    has_output_failed = alerts.has_failed or not (alerts.sent or location)
+    if document.is_role_denied and not has_output_failed:
         logger.info("Scan skipped: %s", _INACCESSIBLE)
         return {"stack": document.stack, "region": document.region, "skipped": _INACCESSIBLE}
     if document.error and not document.destroyed:
         message = f"{document.error.error_class}: {document.error.message}"
         raise DriftwardenError("; ".join((redactor.sanitize_text(message), *errors)))
-    if has_failed:
+    if has_output_failed:
         raise PublishError("; ".join(errors))
     scanned = (finding for finding in history.open_findings if document.covers(finding.logical_id))
-    is_open = any(finding.assessment.is_drift and finding.revisions.current for finding in scanned)
+    has_confirmed_drift = any(
+        finding.assessment.is_drift and finding.revisions.current for finding in scanned
+    )
     report_key = None
     if location:
         report_key = location.key
@@ -50,7 +52,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         "summary": document.summary.model_dump(by_alias=True),
         "report": report_key,
         "alerted": bool(alerts.sent) and not alerts.lacks_subscriber,
-        "repeat": is_open and not has_due_updates(history, only_topic=True),
+        "repeat": has_confirmed_drift and not has_due_updates(history, only_topic=True),
         "problems": errors,
     }
     logger.info("Scan completed", extra={"result": response})

@@ -60,7 +60,8 @@ def record_rules(
 def load_control_rules(context: ScanContext, used: RecordedRules) -> RecordedRules:
     """Return the control bucket's file, which has a listed stack's reminder intervals.
 
-    The result has no record if the scan has `used` that file, because `used` has it.
+    The scan of a CloudFormation stack uses this file, so its changes are not recorded again. A cdkd stack
+    uses the file in its state bucket, so the changes of this one are recorded here.
     """
     is_cdkd = context.stack.source == SourceKind.CDKD
     if used.file and not is_cdkd:

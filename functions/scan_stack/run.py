@@ -60,6 +60,7 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
         reason = f"scan {held.scan_id} of this stack is running; its lease expires at {held.expires}"
         raise ScanSkipped(reason=reason, retry_later=context.event.is_event_scan)
 
+    # The lease carries what an earlier scan could not save, and passes on what this one cannot save.
     unsaved = NOTHING_UNSAVED
     if held:
         unsaved = held.unsaved

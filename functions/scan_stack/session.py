@@ -28,6 +28,7 @@ _STATE_READ_ACTIONS: Final = (
     *STACK_READ_ACTIONS,
     *STACK_LIST_ACTIONS,
 )
+_NO_SESSION_POLICY: Final = ""
 _POLICY_TOO_LARGE_CODE: Final = "PackedPolicyTooLarge"
 """STS measures a session policy after compressing it, so the limit cannot be checked in advance."""
 
@@ -41,7 +42,7 @@ def create_state_clients(event: ScanEvent) -> Clients:
     is_cdkd = event.ref.source == SourceKind.CDKD
     if is_cdkd:
         return create_action_clients(event, *_STATE_READ_ACTIONS)
-    return _create_clients(event, "")
+    return _create_clients(event, _NO_SESSION_POLICY)
 
 
 def create_resource_clients(
@@ -68,10 +69,11 @@ def create_resource_clients(
     extra_actions = os.environ.get(EXTRA_READ_ACTIONS_ENV_VAR, "").split()
     scoped = _create_clients(event, build_read_session_policy(types, by_cloud_control, extra_actions))
     try:
+        # The role is assumed on first use, so this shows whether STS accepts the policy.
         _ = scoped.account_id
     except ConfigurationError as error:
         if get_error_code(error.__cause__) == _POLICY_TOO_LARGE_CODE:
-            return _create_clients(event, "")
+            return _create_clients(event, _NO_SESSION_POLICY)
         raise
     return scoped
 

@@ -76,18 +76,20 @@ def store_scan(
     empty = locate_history(bucket, context.stack)
     before = _try(empty.load, errors) or replace(empty, is_saved=False)
     evidence = ScanEvidence(detect_destroyed(document, before.record), comparison.inputs)
-    authors = _find_authors(context, comparison, before.record, evidence)
+    likely_writers = _find_likely_writers(context, comparison, before.record, evidence)
+    # The finder confirms roles as authors, which decides whether a tool's edit alerts.
     finder = None
     if comparison.author_finder and context.event.attribution:
         finder = replace(comparison.author_finder, history=before.record, now=document.finished_at)
 
     def update(history: FindingHistory) -> FindingHistory:
+        """Apply what the previous scan could not save, and then this scan. A write conflict repeats it."""
         history = restore_findings(history, unsaved.findings)
         history = mark_delivered(history, unsaved.sent.sinks)
         history = history.add_incidents(unsaved.sent.incidents)
-        # The scan may reopen a finding whose end the gate recorded.
+        # The scan may reopen a finding that a revert has closed, so that end is queued for the log first.
         history = queue_events(history)
-        after = apply_attributions(apply_scan(history, evidence, finder), authors)
+        after = apply_attributions(apply_scan(history, evidence, finder), likely_writers)
         owner = after.owner
         if comparison.owner is not None:
             owner = redactor.sanitize_text(comparison.owner)
@@ -104,6 +106,7 @@ def store_scan(
         page = render_missing_page(page_error)
         document = document.model_copy(update={"warnings": [page_error, *document.warnings]})
     report = _store_report(context, document, page, errors)
+    # Only a full scan replaces the latest report, and only if it could check the stored one.
     if latest_notices is not None:
         _try(partial(bucket.store_latest, report.document), errors)
     had_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in before.record.open_findings)
@@ -112,9 +115,10 @@ def store_scan(
     )
 
 
-def _find_authors(
+def _find_likely_writers(
     context: ScanContext, comparison: Comparison, before: FindingHistory, evidence: ScanEvidence
 ) -> Mapping[str, ChangeActor | None]:
+    """Return who most likely caused each finding, by key. It is for display, and decides no alert."""
     if not (comparison.attributor and context.event.attribution) or evidence.document.during_deployment:
         return {}
     findings = list_unattributed(apply_scan(before, evidence))

@@ -128,7 +128,11 @@ class Update:
 
 
 def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
-    """Return the cause of a finding in its present state."""
+    """Return the cause of a finding in its present state.
+
+    Findings with equal causes share a heading. For a closed finding, `rule` therefore says how it ended.
+    `is_transient` means that the value was gone before it was sent, so it keeps its rule and its severity.
+    """
     kind = "drift"
     rule = finding.assessment.rule
     is_over = False
@@ -138,11 +142,11 @@ def get_cause(finding: TrackedFinding, *, is_transient: bool = False) -> Cause:
         kind = "accepted"
         rule = finding.state.value
     elif not finding.is_open:
-        # The heading of a cause has the reason of its first finding.
         kind = "ended"
         is_over = not finding.closure.remains_live
         rule = finding.state.value
         if is_over:
+            # The heading shows only the first finding's reason, so different reasons need different causes.
             rule += finding.closure.end_note
     elif finding.logical_id == SCAN_FAILURE_ID:
         kind = "failed"

@@ -1,4 +1,11 @@
-"""Builds the updates of one route. `updates.py` and `urgent.py` decide which ones a route needs."""
+"""Builds the updates of one route. `updates.py` and `urgent.py` decide which ones a route needs.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
+    Status: The `SentAlert` that is recorded once the update is sent.
+    Transient: A value that was gone before it was sent.
+"""
 
 from __future__ import annotations
 
@@ -152,7 +159,11 @@ class Comparison:
         yield replace(update, is_covered=self._is_covered(notice))
 
     def _is_covered(self, notice: Notice) -> bool:
-        """Return whether a rule names the hidden value, or lowers one that was alerted with other stacks."""
+        """Return whether a notice needs no message, because the alert about the changed rule is enough.
+
+        That is so if the rule names the hidden value, or if it lowers the severity of a value that had no
+        message of its own.
+        """
         if self._history is None:
             return False
         hidden = self._history.find_suppressed(notice)
@@ -180,7 +191,8 @@ def _classify_change(finding: TrackedFinding, cause: Cause, sent: SentAlert | No
     """Return how an open finding differs from its last alert."""
     if sent is None or not sent.is_open:
         return "new"
-    # A "new" tag can go into a reminder. One that returns must not: its end may have been sent unrecorded.
+    # The finding ended and returned since its last recorded alert. Subscribers may have received that end, so
+    # the return needs a message. A "new" tag could be left to a reminder, so metadata does not count as new.
     if finding.state is FindingState.NEW and not cause.is_metadata:
         return "new"
     if not sent.is_open_at_least(finding.level):

@@ -1,4 +1,9 @@
-"""Divides the updates that are due into messages, without I/O."""
+"""Divides the updates that are due into messages, without I/O.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Cause: What the updates of several stacks can share, such as the same property of one resource type.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +77,11 @@ def _get_account(update: Update) -> str:
 
 
 def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator[Message]:
-    """Yield a message for each set of stacks. Causes that affect the same stacks are one change."""
+    """Yield a message for each set of stacks. Causes that affect the same stacks are one change.
+
+    For example, a policy and a tag that both changed in stacks A and B share a message. All deleted stacks
+    share another. Problems, and notices about no stack, get one message for each kind.
+    """
     deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     stacks = {
         cause: frozenset(update.stack for update in group) - deleted

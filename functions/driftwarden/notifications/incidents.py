@@ -2,6 +2,12 @@
 
 The updates of one page are the members of one incident. The sender stores the incident before it publishes
 the page. If it then fails to record the page, it repeats it under the same name, which opens no other.
+
+Terms:
+    Page: A message to the urgent topic.
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Pending member: Its page was not published, or the topic had no confirmed subscriber.
+    Brief member: Its value was already undone or hidden when it paged. It ends with the next run.
 """
 
 from __future__ import annotations
@@ -32,8 +38,8 @@ def split_repeated_pages(
     Args:
         updates: All updates for the urgent topic.
         incidents: The sender's open incidents, by name.
-        loaded: See `Situation`.
-        retries_pages: See `Situation`.
+        loaded: The stacks whose facts are all among the updates. None stands for the fleet or account.
+        retries_pages: The urgent topic now has a subscriber, so pending members page again.
     """
     name_by_value = {}
     members = set()
@@ -50,7 +56,8 @@ def split_repeated_pages(
     for update in updates:
         stack = _get_path(update.stack)
         if update.change == "open":
-            # Its stack has returned to the fleet, or the fleet's record was lost.
+            # An unchanged update pages again only if nobody received it, or if its incident is missing. That
+            # happens when its stack returns to the fleet, or when the fleet's record was lost.
             lacks_incident = update.stack in loaded and (stack, update.id) not in members
             is_pending = (update.status.incident, stack, update.id) in pending
             if is_pending or (lacks_incident and update.status.incident):
@@ -106,7 +113,7 @@ def find_ended_members(
     Args:
         incidents: The sender's open incidents.
         updates: All updates for the urgent topic.
-        loaded: See `Situation`. Nothing is known about the members in other stacks.
+        loaded: The stacks whose facts are all among the updates. Only their members can end.
         run_started: When this run started; "" after an event.
     """
     known = {_get_path(stack) for stack in loaded}

@@ -3,6 +3,13 @@
 An update with news has one of three outcomes. It is due, and goes into a message. It is held, and a later
 delivery decides again. Or it is silent, and is only recorded because another message stands for it. For
 example, a known tag that spreads to one more stack is left to the reminder.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Cause: What the updates of several stacks can share, such as the same property of one resource type.
+    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
+    Metadata: A tag or a description.
+    Run: One scheduled pass over all stacks. Between runs, change events cause deliveries for single stacks.
 """
 
 from __future__ import annotations
@@ -30,7 +37,7 @@ CAUSE_INTERVAL: Final = timedelta(minutes=5)
 NOTICE_WINDOW: Final = timedelta(hours=1)
 _NOTICE_MESSAGES: Final = 10
 """Messages about one rule file within `NOTICE_WINDOW`."""
-_WAITS: Final = (Hold.DEPLOY, Hold.OTHER_DEPLOY, Hold.SWITCHING)
+_HOLDS_SKIPPED_BY_EVERY_SCAN: Final = (Hold.DEPLOY, Hold.OTHER_DEPLOY, Hold.SWITCHING)
 _LEVELS: Final = {level.value: level for level in SeverityLevel}
 
 OpenItem: TypeAlias = tuple[str, str, str]
@@ -142,7 +149,8 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
             held.append(replace(update, hold=hold))
         else:
             due.append(update)
-    # Only `every-scan` sends a finding that is listed both as held and as open.
+    # A held change also has an `open` update, for reminders. If `every-scan` sends the change anyway, that
+    # update is dropped, so that the finding is not listed twice.
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     still_open = [u for u in still_open if (u.stack, u.id) not in released]
     reminders = list(_build_reminders(still_open, sent, situation))
@@ -222,10 +230,16 @@ class _Rules:
                 self._open_metadata.add((update.owner, update.cause.topic))
 
         recent = [at for at in sent.notice_times if not has_elapsed(at, situation.now, NOTICE_WINDOW)]
-        self._has_too_many = len(recent) >= _NOTICE_MESSAGES
+        self._has_too_many_notices = len(recent) >= _NOTICE_MESSAGES
 
     def find_silence(self, update: Update) -> str:
-        """Return what stands in for an update's own message: another alert, a reminder or a count."""
+        """Return what stands in for an update's own message, or "" if it needs one. The first match applies.
+
+        - `cause`: Another alert announces it.
+        - `automation`, `deleted`: The weekly reminder counts a tool's edit, or a short-lived stack.
+        - `account`: One problem stands for all stacks whose role cannot be assumed.
+        - `reminder`: A known metadata change reached another stack, or ended while it is open elsewhere.
+        """
         cause = update.cause
         if update.is_covered:
             return "cause"
@@ -246,12 +260,14 @@ class _Rules:
     def find_hold(self, update: Update) -> Hold | None:
         """Return why an update must wait."""
         situation = self._situation
-        if update.hold and not (update.hold in _WAITS and situation.alerts_every_scan(update)):
+        if update.hold and not (
+            update.hold in _HOLDS_SKIPPED_BY_EVERY_SCAN and situation.alerts_every_scan(update)
+        ):
             return update.hold
         if update.change == "ended" and not situation.is_saved:
             # The stored record still has it as open and sent, so its return would not alert.
             return Hold.UNSAVED
-        if update.change == "notice" and update.stack is None and self._has_too_many:
+        if update.change == "notice" and update.stack is None and self._has_too_many_notices:
             return Hold.TOO_MANY
         if not self._is_between_runs:
             return None

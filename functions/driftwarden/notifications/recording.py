@@ -1,4 +1,15 @@
-"""Adds what a delivery has sent to a record, without I/O."""
+"""Adds what a delivery has sent to a record, without I/O.
+
+`record_updates` stores the last alert about each finding, problem and notice. `record_messages` stores what
+limits later messages: the times of reminders, the recent causes, and the counts for the weekly reminder.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Cause: What the updates of several stacks can share, such as the same property of one resource type.
+    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
+    Metadata: A tag or a description.
+    Grouping: Why an update shared a message, or had none.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,12 @@ example, a port is opened (revision 1) and closed (revision 2) while SNS is down
 result is a `transient` update with the severity of revision 1. `Change` in `causes.py` lists all results.
 
 This module compares for an owner's topic and for chat. `urgent.py` compares for the pager.
+
+Terms:
+    Fact: A finding, problem or notice. An update says how it differs from its last alert.
+    Hold: Why an update waits for a later delivery.
+    Covered: The update is recorded as sent, without a message of its own.
+    Switching: A finding keeps returning to values that were already announced.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Compares the facts of a record with what the pager has received, without I/O."""
+"""Compares the facts of a record with what the pager has received, without I/O.
+
+Three things page: a critical finding, a notice that a critical value is hidden, and stacks that could not be
+scanned for `RUNS_BEFORE_URGENT` runs (lost watch). A page opens an incident in the pager.
+
+An update's `value_id` identifies the value that paged, so that a repeated page joins the same incident. An
+update with `is_covered` is recorded without a message.
+"""
 
 from __future__ import annotations
 
@@ -77,13 +84,14 @@ class UrgentComparison(Comparison):
             yield replace(self._describe_news(finding, self._sent.get(key)), hold=None, value_id=value_id)
         elif urgency is Urgency.OPEN:
             yield self._describe(finding, "open", get_cause(finding), self._sent[key], value_id=value_id)
-        elif value := _find_unpaged_value(history, finding):
+        elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
             yield self._describe_brief(finding, value)
-        else:
+        else:  # Urgency.OVER
             status = self._build_closed_status(finding, self._sent[key].digest)
             yield self._describe(finding, "ended", get_cause(finding), status, is_covered=True)
 
     def _describe_brief(self, finding: TrackedFinding, value: ConfirmedValue) -> Update:
+        """Describe a critical value that is no longer urgent: it is gone, still open, or closed but live."""
         status = self._build_closed_status(finding, value.digest)
         cause = get_cause(finding)._replace(level=value.level)
         if not is_live(finding) or value.digest != finding.digest:

@@ -1,4 +1,8 @@
-"""Works out the `kind`, `severity`, `change` and `exitStatus` of an alert."""
+"""Works out the `kind`, `severity`, `change` and `exitStatus` of an alert.
+
+An outline has the alert's updates: its findings, problems and notices. It has a `scan` only if the alert is
+about a single stack. An `open` update is an unchanged one in a reminder.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +16,7 @@ from driftwarden.notifications.alert.model import AlertChange, AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 
 _KINDS: Final[tuple[AlertKind, ...]] = get_args(AlertKind)
+"""In order of precedence: an alert with updates of several kinds gets the first of these."""
 
 
 def get_kind(outline: Outline) -> AlertKind:

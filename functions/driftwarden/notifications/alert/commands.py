@@ -1,4 +1,8 @@
-"""The next steps of an alert. Every command that takes a finding is for the leading one."""
+"""The next steps of an alert. Every command that takes a finding is for the leading one.
+
+The leading finding is the one in the subject. `Outline.scan` is set only for an alert about a single stack.
+An inventory is the alert with a fleet's first findings.
+"""
 
 from __future__ import annotations
 

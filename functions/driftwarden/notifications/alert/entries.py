@@ -1,4 +1,11 @@
-"""Fills the lists of an alert with its findings, problems and notices."""
+"""Fills the lists of an alert with its findings, problems and notices.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Transient: A value that was gone before it was sent.
+    Unverified: An open finding that the last scan could not check.
+    Unlisted: An open finding of the stack that the message is not about.
+"""
 
 from __future__ import annotations
 
@@ -84,6 +91,7 @@ class EntryBuilder:
         return sorted(positions, key=lambda update: positions[update])
 
     def _add_update(self, lists: EntryLists, update: Update) -> None:
+        """Add an update to each list that applies. An acceptance can also be in `notices` and `closed`."""
         name = _get_list_name(update)
         if name == "problems":
             lists.problems.append(self._build_notice(update))
@@ -223,6 +231,7 @@ def _describe_without_history(update: Update) -> AlertFinding:
 
 
 def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
+    """List the uncompared resources that the alert is about, and fill the remaining room with the others."""
     for resource in scan.gaps[:limit]:
         lists.not_compared.append(_describe_gap(resource).model_copy(update={"update": "incomplete"}))
     if len(scan.gaps) > limit:

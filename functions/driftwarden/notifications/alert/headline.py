@@ -1,4 +1,9 @@
-"""Puts what an alert is about into the few words that end its subject."""
+"""Puts what an alert is about into the few words that end its subject.
+
+An alert is about a rule file (`rules changed`), a group (`3 stacks were deleted: ...`) or one stack. The
+headline of one stack is the sentence of its most important finding, called the leading one. The other updates
+are counted by a word each, as in `2 more, 1 resolved`.
+"""
 
 from __future__ import annotations
 

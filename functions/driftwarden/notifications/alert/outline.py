@@ -1,4 +1,10 @@
-"""Sorts the updates of a message by cause, and chooses its leading finding."""
+"""Sorts the updates of a message by cause, and chooses its leading finding.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Cause: What the updates of several stacks can share, such as the same property of one resource type.
+    Variant: Identifies a live value, apart from the names of its stack and resource.
+"""
 
 from __future__ import annotations
 
@@ -119,7 +125,8 @@ class Outline:
             # The subject of a group is about its first cause, which may be a problem.
             candidates = self.updates[:1]
         for update in candidates:
-            if update.cause.kind in ("drift", "accepted") or isinstance(update.item, ConfirmedValue):
+            is_transient_value = isinstance(update.item, ConfirmedValue)
+            if update.cause.kind in ("drift", "accepted") or is_transient_value:
                 return update
         return None
 
