@@ -64,6 +64,7 @@ class ResourceChange:
         spec = get_declaration(resource_type)
         if spec and name in spec.attributes:
             declared = spec.attributes[name]
+            # `prefer_event` marks the attributes that can change while the resource exists.
             return isinstance(declared, LiveAttribute) and declared.prefer_event
         return not IMMUTABLE_NAME.fullmatch(name)
 

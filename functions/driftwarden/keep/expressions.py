@@ -38,7 +38,11 @@ _FALSE_BRANCH: Final = 2
 
 
 class _ListEdit(NamedTuple):
-    """An insertion or a removal at a position in the file's list. `rank` orders those at one position."""
+    """An insertion or a removal at a position in the file's list.
+
+    At one position, the highest `rank` is applied first. That is the removal, which would otherwise hit an
+    inserted element. The insertions follow from last to first, because each goes before the previous one.
+    """
 
     position: int
     rank: int
@@ -72,7 +76,11 @@ class ExpressionEditor:
         return text
 
     def change(self, path: Path, expression: Any, old: Any, new: Any) -> None:
-        """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT."""
+        """Make the expression at `path`, which resolves to `old`, resolve to `new`. Each can be ABSENT.
+
+        The edit is made as deep in the expression as possible, so that the rest keeps its text. The first
+        case that matches applies. `Fn::If` comes first, because even a removal must leave its other branch.
+        """
         if old == new:
             return
         match expression:
@@ -209,6 +217,7 @@ class ExpressionEditor:
             self.notes.append(f"{format_path(path[1:])} no longer uses the parameter {', '.join(names)}.")
 
     def _is_resource_id(self, value: Any) -> bool:
+        """Return whether the whole value would be written as a reference to a resource of this stack."""
         try:
             written = self._build(value, None)
         except Refusal:
@@ -227,51 +236,53 @@ class ExpressionEditor:
     def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:
         """Change, insert and remove single elements, so that the others keep their text.
 
-        An index counts in `old` or `new`, and a position in `expressions`. The two differ after an
-        expression that resolves to `AWS::NoValue`.
+        An "index" counts in `old` or `new`, and a "position" in the file's `expressions`. For example,
+        `[!Ref AWS::NoValue, a, b]` resolves to `[a, b]`, so `a` has index 0 and position 1. To get `[b, a]`,
+        `a` is kept, `b` is removed from position 2, and its expression is inserted at position 1.
         """
         positions = self._list_active_positions(expressions)
         if len(positions) != len(old):
             raise Refusal("It is unknown which elements of the list the file declares")
 
-        # 1. Change the elements that stay in order. An element that moves is removed and inserted.
-        old_expressions: dict[int, Any] = {}  # By new index.
+        # 1. Pair each old element with its new version. Keep those that stay in order, and edit them.
+        paired_expressions: dict[int, Any] = {}  # By new index.
         kept_positions: dict[int, int] = {}  # By new index.
         for old_index, new_index in pair_elements(old, new).items():
             position = positions[old_index]
-            old_expressions[new_index] = expressions[position]
-            if new_index > max(kept_positions, default=-1):
+            paired_expressions[new_index] = expressions[position]
+            follows_kept_elements = new_index > max(kept_positions, default=-1)
+            if follows_kept_elements:
                 kept_positions[new_index] = position
                 self.change((*path, position), expressions[position], old[old_index], new[new_index])
 
-        # 2. Insert each other new element before the next one that is kept.
+        # 2. Insert the elements that are new or have moved.
         list_edits = []
         for new_index, value in enumerate(new):
             if new_index in kept_positions:
                 continue
-            if value in old:
-                written = expressions[positions[old.index(value)]]
+            if value in old:  # The file has an expression for this value, so reuse it.
+                old_position = positions[old.index(value)]
+                written = expressions[old_position]
             else:
-                written = self._to_expression(value, old_expressions.get(new_index))
-            following = [kept_positions[index] for index in kept_positions if index > new_index]
-            position = min(following, default=len(expressions))
+                written = self._to_expression(value, paired_expressions.get(new_index))
+            position = _find_insert_position(new_index, kept_positions, end=len(expressions))
             insertion = Edit((*path, position), written, "insert")
             list_edits.append(_ListEdit(position, rank=new_index, edit=insertion))
 
-        # 3. Remove each other old element. An `Fn::If` loses only the branch that this stack takes.
+        # 3. Remove the elements that are gone or have moved. An `Fn::If` loses only this stack's branch.
+        highest_rank = len(new)
         for position in set(positions) - set(kept_positions.values()):
             if _is_call(expressions[position], "Fn::If"):
                 old_index = positions.index(position)
                 self.change((*path, position), expressions[position], old[old_index], ABSENT)
             else:
                 removal = Edit((*path, position), ABSENT)
-                list_edits.append(_ListEdit(position, rank=len(new), edit=removal))
+                list_edits.append(_ListEdit(position, rank=highest_rank, edit=removal))
 
-        # Edit from the last element to the first, so that the other positions stay valid.
-        list_edits.sort(key=lambda item: (item.position, item.rank), reverse=True)
-        self.edits.extend(item.edit for item in list_edits)
+        self.edits.extend(_order_list_edits(list_edits))
 
     def _list_active_positions(self, expressions: list[Any]) -> list[int]:
+        """Return the positions of the elements that do not resolve to `AWS::NoValue`."""
         evaluate = self._draft.evaluator.evaluate
         return [position for position, item in enumerate(expressions) if evaluate(item) is not ABSENT]
 
@@ -284,6 +295,18 @@ class ExpressionEditor:
         if is_editable:
             return editor.apply(text)
         return json.dumps(new)
+
+
+def _find_insert_position(new_index: int, kept_positions: Mapping[int, int], end: int) -> int:
+    """Return the position of the first kept element that must follow the new one, or else `end`."""
+    following = [position for index, position in kept_positions.items() if index > new_index]
+    return min(following, default=end)
+
+
+def _order_list_edits(list_edits: list[_ListEdit]) -> list[Edit]:
+    """Return the edits from the end of the list to its start, so that none shifts the next one's position."""
+    ordered = sorted(list_edits, key=lambda item: (item.position, item.rank), reverse=True)
+    return [item.edit for item in ordered]
 
 
 def _is_call(expression: Any, function: str) -> bool:

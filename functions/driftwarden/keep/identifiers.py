@@ -6,6 +6,12 @@ use that queue too. `references.py` therefore writes `!GetAtt Queue.Arn`.
 
 To find the literals that remain, the file is resolved for an imaginary "second stack", which has other
 inputs (`second_stack.py`). No identifier of this stack may newly appear there.
+
+Terms:
+    lookup: An expression in the file that a new value can reuse, such as a call of `Fn::FindInMap`.
+    opaque: A text with a part that is neither a word nor a number, as a generated id has.
+    hidden: A value that is secret or unknown.
+    setting: A value that names nothing, such as `30` or `true`.
 """
 
 from __future__ import annotations
@@ -36,24 +42,34 @@ from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 
-DISTINCTIVE: Final = re.compile(r"(?!(db\.|cache\.)?[a-z]+\d[\w-]*\.\w+$)((?=.*[-_.:/@\d])\S{6,}|\w{8,})")
-"""Texts that are unlikely to equal a value by chance.
+_INSTANCE_TYPE: Final = r"(db\.|cache\.)?[a-z]+\d[\w-]*\.\w+$"  # t3.micro, db.r6g.large
+_NAME_WITH_SEPARATOR_OR_DIGIT: Final = r"(?=.*[-_.:/@\d])\S{6,}"  # shop-jobs, stage2
+_LONG_WORD: Final = r"\w{8,}"  # warehouse
+DISTINCTIVE: Final = re.compile(f"(?!{_INSTANCE_TYPE})({_NAME_WITH_SEPARATOR_OR_DIGIT}|{_LONG_WORD})")
+"""Texts that are unlikely to equal a value by chance. Use it with `fullmatch`.
 
-It rejects a short word such as `prod`, a phrase, and a choice such as `t3.micro`.
+It rejects a short word such as `prod`, a phrase, and an instance type.
 """
-_ATTRIBUTE: Final = re.compile(r"(?=.*\d).{12}")
-"""Texts that may contain an attribute or an export, such as an ARN. Reading those takes requests."""
+
+_IAM_ACTION: Final = r"^[a-z\d-]+:[A-Z*][\w*]*$"  # sqs:SendMessage
+_SERVICE_PRINCIPAL: Final = r"^[a-z.-]+\.amazonaws\.com$"  # lambda.amazonaws.com
+_ARN_PREFIX: Final = r"arn:[\w-]+:\w+:"  # arn:aws:iam:
+_AWS_OWNED_RESOURCE: Final = r":aws:.*"  # :aws:policy/ReadOnlyAccess
+AWS_TERMS: Final = re.compile(f"{_IAM_ACTION}|{_SERVICE_PRINCIPAL}|{_ARN_PREFIX}({_AWS_OWNED_RESOURCE})?")
+"""Texts that are the same in every stack. `lambda.amazonaws.com` is not built from a stack named `lambda`."""
+
+_LONG_TEXT_WITH_DIGIT: Final = re.compile(r"(?=.*\d).{12}")
+_LETTER_OR_DIGIT: Final = r"[^\W_]"
 _MIN_STACK_NAME_LENGTH: Final = 6
 _UNKNOWN_CONDITION: Final = "(unknown)"
-"""The condition of an expression that may fail in another stack. No resource has it, so none may use that."""
-AWS_TERMS: Final = re.compile(
-    r"^[a-z\d-]+:[A-Z*][\w*]*$|^[a-z.-]+\.amazonaws\.com$|arn:[\w-]+:\w+:(:aws:.*)?"
-)
-"""Actions, service principals, managed policies and the start of an ARN. They are the same in every stack."""
+"""Marks an expression that may fail in another stack, and so must not be reused.
+
+A resource may reuse a conditional expression only if it has the same condition, and no resource has this one.
+"""
 
 
 class Origin(IntEnum):
-    """Where a value comes from. If two origins have the same value, the first is written."""
+    """Where a value comes from. If two origins have the same value, the one listed first is written."""
 
     LOCATION = auto()
     """The account, the region or the stack's ARN."""
@@ -72,7 +88,7 @@ class Identifier:
     Attributes:
         is_distinctive: Whether a text that contains it is probably built from it.
         condition: The condition without which the expression may fail, as an import can.
-        is_declared: Whether it contains the name that the file gives a resource, instead of a generated one.
+        has_declared_name: Whether it contains a resource name that the file sets, not a generated one.
         second_value: For an input, its value in the second stack.
     """
 
@@ -81,15 +97,19 @@ class Identifier:
     origin: Origin
     is_distinctive: bool = True
     condition: str | None = None
-    is_declared: bool = False
+    has_declared_name: bool = False
     second_value: str = ""
 
     @property
     def pattern(self) -> str:
-        """Matches whole name segments. `shop-jobs-old` is not built from the declared name `shop-jobs`."""
-        if self.is_declared:
+        """A regular expression that finds the identifier in a longer text.
+
+        A declared name must be a whole name: `shop-jobs` is in `shop-jobs/*`, but not in `shop-jobs-old`.
+        Any other identifier must be a whole word: `prod` is in `prod-jobs`, but not in `products`.
+        """
+        if self.has_declared_name:
             return rf"(?<![\w.-]){re.escape(self.text)}(?![\w-])"
-        return rf"(?<![^\W_]){re.escape(self.text)}(?![^\W_])"
+        return f"(?<!{_LETTER_OR_DIGIT}){re.escape(self.text)}(?!{_LETTER_OR_DIGIT})"
 
     def is_in(self, texts: Iterable[str]) -> bool:
         """Return whether one of the texts contains the identifier outside of `AWS_TERMS`."""
@@ -97,7 +117,7 @@ class Identifier:
             if self.text not in text:
                 continue
             searched = text
-            if "arn:" not in self.text:
+            if "arn:" not in self.text:  # An ARN would not be found once its prefix is removed.
                 searched = AWS_TERMS.sub("", text)
             if re.search(self.pattern, searched):
                 return True
@@ -109,7 +129,8 @@ class StackIdentifiers:
 
     def __init__(self, draft: Draft, records: Mapping[str, ResourceState]) -> None:
         self._draft = draft
-        # A policy can have the id of the resource that it is attached to.
+        # A policy can have the id of the resource that it is attached to. Policies come last, so that
+        # the reference to that resource is preferred.
         self._records = sorted(records.values(), key=lambda record: record.resource_type.endswith("Policy"))
         self._known = [*self._iter_locations(), *self._iter_inputs()]
         for record in self._records:
@@ -118,7 +139,8 @@ class StackIdentifiers:
     def find(self, text: str) -> list[Identifier]:
         """Return the identifiers that a text contains, the longest first."""
         candidates = list(self._known)
-        if _ATTRIBUTE.search(text) or is_opaque(text):
+        # Reading attributes and exports takes requests, so do it only if the text could hold an ARN or id.
+        if _LONG_TEXT_WITH_DIGIT.search(text) or is_opaque(text):
             candidates += self._attributes
         found = [identifier for identifier in candidates if identifier.is_in([text])]
         return sorted(found, key=lambda identifier: len(identifier.text), reverse=True)
@@ -144,7 +166,7 @@ class StackIdentifiers:
 
     def _check_added_text(self, text: str, replaced_texts: Counter[str]) -> None:
         for identifier in self.find(text):
-            if identifier.is_declared or identifier.is_in(replaced_texts):
+            if identifier.has_declared_name or identifier.is_in(replaced_texts):
                 continue  # The file had this name before the patch.
             source = ", ".join(list_inputs(identifier.expression))
             raise Refusal(
@@ -175,6 +197,7 @@ class StackIdentifiers:
             yield Identifier(evaluate({"Ref": name}), {"Ref": name}, Origin.LOCATION)
 
         region = evaluate({"Ref": "AWS::Region"})
+        # A zone is not distinctive, so its expression is never written. A patch that adds one is refused.
         for letter in "abcdef":
             yield Identifier(region + letter, {"Ref": "AWS::Region"}, Origin.LOCATION, is_distinctive=False)
 
@@ -230,8 +253,10 @@ class StackIdentifiers:
         for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
             if isinstance(text, str) and DISTINCTIVE.fullmatch(text) and not is_hidden(text):
-                is_declared = any(name in text for name in declared_names)
-                yield Identifier(text, expression, origin, condition=condition, is_declared=is_declared)
+                has_declared_name = any(name in text for name in declared_names)
+                yield Identifier(
+                    text, expression, origin, condition=condition, has_declared_name=has_declared_name
+                )
 
 
 def list_inputs(expression: Any) -> list[str]:
@@ -269,6 +294,7 @@ def _list_attribute_names(record: ResourceState, file_inputs: list[str]) -> list
 def _list_declared_names(record: ResourceState) -> list[str]:
     """Return the declared values that the resource's id ends with, such as a queue's `QueueName`."""
     values = [value for value in record.properties.values() if isinstance(value, str) and value]
+    # The name is the whole id, or the last part of an ARN (`:`), a URL (`/`) or a composite id (`|`).
     return [value for value in values if re.search(rf"(^|[:/|]){re.escape(value)}$", record.source_id)]
 
 

@@ -7,6 +7,12 @@ Suppose that the file has `DelaySeconds: !If [IsProd, 1, 0]`, and the production
 3. `text.py` changes that `1` to `9`.
 4. The patched file is resolved again. It is used only if it declares the live value, and changes nothing
    else. The checks that need the scan are here, and the others are in `checks.py`.
+
+Terms:
+    draft: One version of the file, resolved with the deployed stack's inputs.
+    candidate: A finding, with the scan `result` of its resource. Those of one resource share that object.
+    pending: Passed to `keep`, and neither kept nor refused yet.
+    side effect: A value that a patch changes unintentionally, for example through a shared parameter.
 """
 
 from __future__ import annotations
@@ -301,6 +307,7 @@ class Patcher:
                 raise Refusal(f"The patch would make {path[0]} differ from AWS in another way")
 
     def _declares(self, item: Candidate, record: ResourceState) -> bool:
+        """Return whether `record`, a resource as a draft declares it, has the finding's live value."""
         result = item.result
         difference = item.difference
         if get_element(record.resource_type, record.properties, difference.path) is not ABSENT:

@@ -4,6 +4,12 @@ AWS returns literals, which are right for only one stack of the file. For exampl
 `arn:aws:s3:::shop-files-1a2b3c/*` is written as `!Sub "${Files.Arn}/*"`. `identifiers.py` finds such parts.
 
 Throughout this module, `replaced` is the expression that the file has now, or None for a new property.
+
+Terms:
+    identifier: A text that is specific to this stack, with the expression that gives it.
+    distinctive: Unlikely to be in a value by chance, unlike `prod`.
+    lookup: A call of a function in `_LOOKUPS`.
+    source: A resource or lookup that an expression reads. Its "kind" is the resource's type or the function.
 """
 
 from __future__ import annotations
@@ -39,7 +45,7 @@ class ReferenceBuilder:
         self._resources = draft.template.resources
         self._condition = self._resources[logical_id].get("Condition")
 
-        # SAM hashes the logical ids of most resources that it generates.
+        # SAM hashes the logical ids of most resources that it generates, so only its roles are referred to.
         generated = self._resources.keys() - draft.source.resources
         hashed = {name for name in generated if not name.endswith("Role")}
         self._unusable_resources = hashed | _list_dependents(draft, logical_id)
@@ -74,7 +80,7 @@ class ReferenceBuilder:
     def _build_text(self, text: str, replaced: Any) -> Any:
         """Return a reference for an identifier, an `Fn::Sub` for a text that has some, or else the text."""
         identifiers = self._choose_identifiers(text, replaced)
-        for identifier in self._iter_parts(replaced):
+        for identifier in self._iter_replaced_identifiers(replaced):
             identifiers[identifier.text] = identifier
         if text in identifiers and identifiers[text].expression:
             return identifiers[text].expression
@@ -97,6 +103,7 @@ class ReferenceBuilder:
     def _choose_identifiers(self, text: str, replaced: Any) -> dict[str, Identifier]:
         """Return the identifier to write for each part of a text.
 
+        Of several with the same text, the first `Origin` wins: a `Ref` before a parameter, for example.
         A part with no usable expression, or with several that mean different things, gets an identifier
         whose `expression` is None. It stays a literal, which `check_second_stack` then refuses.
         """
@@ -109,14 +116,15 @@ class ReferenceBuilder:
             if best.origin in (Origin.LOCATION, Origin.INPUT) and best.is_in(iter_strings(replaced)):
                 continue
 
+            # Two parameters can be equal here and differ in another stack. Then neither is safe to write.
             meanings = {item.second_value for item in usable if item.origin is best.origin}
             if len(meanings) == 1:
                 chosen[part] = best
-            elif not best.is_declared:  # The parts of a declared name can be substituted instead.
+            elif not best.has_declared_name:  # The parts of a declared name can be substituted instead.
                 chosen[part] = replace(best, expression=None)
         return chosen
 
-    def _iter_parts(self, replaced: Any) -> Iterator[Identifier]:
+    def _iter_replaced_identifiers(self, replaced: Any) -> Iterator[Identifier]:
         """Yield what the replaced expression refers to. It need not be distinctive to be used again."""
         expressions = _list_lookups(replaced)
         for name in list_inputs(replaced):

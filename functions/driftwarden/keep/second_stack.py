@@ -21,7 +21,12 @@ SECOND_VALUE: Final = re.compile(r"Second\w+")
 """The names, ids, imports and parameter values that the second stack is given."""
 _SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
 """Matches a command or an assignment. A short name can be valid Base64 by chance, but decodes to neither."""
-SETTING: Final = re.compile(r"(?i).?|-?\d{1,11}(\.\d+)?|true|false|yes|no|none|(en|dis)abled|[0.:]+/0")
+SETTING: Final = re.compile(
+    r"(?i).?"  # At most one character.
+    r"|-?\d{1,11}(\.\d+)?"  # A number that is too short to be an account id.
+    r"|true|false|yes|no|none|(en|dis)abled"
+    r"|[0.:]+/0"  # All IPv4 or IPv6 addresses.
+)
 """Values that name nothing, such as `30`, `true` and `0.0.0.0/0`."""
 
 

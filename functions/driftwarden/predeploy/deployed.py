@@ -32,7 +32,7 @@ from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource
 from driftwarden.state.store import StateStore
 from driftwarden.state.template.evaluator import Evaluator
-from driftwarden.state.template.inputs import StackInputs
+from driftwarden.state.template.inputs import NO_CONSUMER, StackInputs
 from driftwarden.state.template.parser import Template
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference
@@ -73,7 +73,7 @@ class DeployedStack(ABC):
 
     @abstractmethod
     def get_attribute(self, logical_id: str, name: str) -> Any:
-        """Return a resource's attribute, or its `Ref` if `name` is ""."""
+        """Return a resource's attribute, or its `Ref` if `name` is `REF_ATTRIBUTE`."""
 
     @abstractmethod
     def get_output(self, name: str) -> Any:
@@ -135,7 +135,7 @@ class _CloudFormationStack(DeployedStack):
         return self._loader.get_export(name)
 
     def get_stack_output(self, reference: OutputReference) -> Any:
-        value = self._loader.get_stack_output(reference, "").value
+        value = self._loader.get_stack_output(reference, NO_CONSUMER).value
         if value == MASK:
             return SECRET + mark_undetermined(self.access.reasons, reference.label, "it is a secret")
         return value
@@ -229,7 +229,11 @@ class _CdkdStack(DeployedStack):
         return self._own_zones
 
     def _rewrite_text(self, text: str, record: ResourceState) -> str:
-        """The state has the values of plain parameters, and the asset storage of `cdkd bootstrap`."""
+        """Make the two replacements that cdkd makes before it writes a text to its state.
+
+        An `ssm` reference becomes its value, unless it is secret or the state has the reference itself.
+        The CDK's asset bucket and image repository become those of `cdkd bootstrap`.
+        """
 
         def resolve(match: re.Match[str]) -> str:
             if match[0] in json.dumps(record.properties):

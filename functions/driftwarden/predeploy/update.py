@@ -3,6 +3,9 @@
 Changes spread through references. For example, a new `QueueName` replaces a queue. `!GetAtt Queue.Arn` then
 evaluates to the token `NEW_VALUE`, so the policy that contains it is updated too. If the queue only may be
 replaced, the ARN is a token from `mark_undetermined`, and that property of the policy is undetermined.
+
+A "token" is a placeholder text for an unknown value. `NEW_VALUE` certainly differs from the deployed value.
+"Undetermined" means that it is not even known whether the value changes.
 """
 
 from __future__ import annotations
@@ -35,6 +38,7 @@ from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.parameters import create_evaluator
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.state.template.evaluator import REF_ATTRIBUTE
 from driftwarden.state.template.parser import Template
 from driftwarden.state.template.resolver import limit_recursion
 from driftwarden.state.template.stack_outputs import OutputReference
@@ -269,6 +273,7 @@ class StackUpdate:
         )
 
     def _find_other_cause(self, logical_id: str) -> str:
+        """Return what updates a resource apart from its properties, for a message. Empty if nothing does."""
         if self._has_new_tags:
             return "the stack's tags"
         if logical_id in (self.new.listed_changes or ()):
@@ -276,7 +281,7 @@ class StackUpdate:
         return ""
 
     def _get_attribute(self, logical_id: str, name: str) -> Any:
-        """Return the value that an attribute will have. The empty name stands for the resource's `Ref`."""
+        """Return the value that an attribute will have, or the `Ref` for `REF_ATTRIBUTE`."""
         change = self.get_change(logical_id)
         if change.record is None:
             raise ValueUnavailable("the stack has no such resource")
@@ -286,7 +291,7 @@ class StackUpdate:
             return self._get_nested_output(logical_id, name.removeprefix("Outputs."))
         if change.may_replace:
             return mark_undetermined(self._reasons, logical_id, "the deploy may replace that resource")
-        if name:
+        if name != REF_ATTRIBUTE:
             value = self._predict_attribute(change, change.record, name)
             if value is not ABSENT:
                 return value
@@ -301,7 +306,7 @@ class StackUpdate:
             return _mark_new(self._properties[record.logical_id][name])
         if not change.can_change_attribute(record.resource_type, name):
             return ABSENT
-        if change.paths and name.startswith("Latest"):
+        if change.paths and name.startswith("Latest"):  # Such as `LatestVersionNumber`.
             return NEW_VALUE
         subject = f"{record.logical_id}.{name}"
         return mark_undetermined(self._reasons, subject, "the deploy updates that resource")

@@ -3,6 +3,9 @@
 A part that cannot be evaluated becomes a token (see `unknowns.py`), so that the rest can still be compared.
 For example, `!Sub "${Bucket.Arn}/*"` gives a token followed by `/*` if the ARN is unknown. A condition is
 therefore True, False or a token.
+
+Tokens are text, so `+` combines them. `token + SECRET` is an unknown value that must be masked, and
+`token + OPTIONAL` is one that may be `AWS::NoValue`. `collapse` reduces a value to the tokens in it.
 """
 
 from __future__ import annotations
@@ -30,6 +33,9 @@ from driftwarden.state.template.unknowns import (
     is_optional,
 )
 
+REF_ATTRIBUTE: Final = ""
+"""The attribute name that asks for a resource's `Ref`. It is empty, as `${Queue}` names no attribute."""
+
 UNKNOWN_ZONES: Final = format_unknown("GetAZs")
 
 _VARIABLE: Final = re.compile(r"\$\{(!|[^${}]*\})")
@@ -56,7 +62,7 @@ class Evaluator:
     Args:
         template: The parsed template.
         inputs: The stack's parameter values.
-        get_attribute: Returns a resource's attribute by logical id and name, or its `Ref` if the name is "".
+        get_attribute: Returns a resource's attribute by logical id and name, which can be `REF_ATTRIBUTE`.
         get_export: Returns an export by name. Both functions may raise `ValueUnavailable`.
         reasons: Collects why values are unknown. Evaluators that exchange values share it.
         functions: Further intrinsic functions by name. Each receives its evaluated arguments.
@@ -137,6 +143,7 @@ class Evaluator:
         """Return the value of a named condition, or a token if it is unknown."""
         if name not in self._conditions:
             label = f"condition {name}"
+            # A circular reference finds this entry, which ends the recursion.
             self._conditions[name] = self.reasons.add(label, ValueUnavailable("it refers to itself"))
             try:
                 result = self._evaluate_boolean(self.template.conditions.get(name))
@@ -228,7 +235,7 @@ class Evaluator:
             name = ".".join(arguments)
         else:
             name = to_text(arguments)
-        logical_id, _, attribute = name.partition(".")
+        logical_id, _, attribute = name.partition(".")  # Without a dot, this gives `REF_ATTRIBUTE`.
         try:
             return self._get_attribute(logical_id, attribute)
         except ValueUnavailable as error:

@@ -3,6 +3,9 @@
 CloudFormation's physical id is not always enough to read a resource. For example, a Glue table is also
 identified by its database. A type's declaration has patterns for such ids and for its ARNs, as in
 `{props.DatabaseName}|{id}`. This module fills them in.
+
+The "reader's id" is the one with which the live resource is read. A type with a reader (`has_reader`) is read
+with its service's API, unless the resource sets a property in `cloud_control_if`. The rest use Cloud Control.
 """
 
 from __future__ import annotations
@@ -118,7 +121,11 @@ class ResourceIdentity:
         return arns
 
     def get_attribute(self, name: str) -> Any:
-        """Return the result of `Fn::GetAtt`, or raise `ValueUnavailable`."""
+        """Return the result of `Fn::GetAtt`, or raise `ValueUnavailable`.
+
+        The sources are, in this order: the type's declaration of the attribute, a part of the primary
+        identifier, a property of the same name, and Cloud Control for an attribute that never changes.
+        """
         declared = self.spec.attributes.get(name)
         if declared is not None:
             if isinstance(declared, LiveAttribute):
@@ -191,6 +198,7 @@ class ResourceIdentity:
         return "|".join(parts)
 
     def _find_identifier_part(self, name: str) -> str:
+        """Return the undeclared part `name` of the primary identifier, or "" if the id does not give it."""
         names = self.schema.identifier
         if name not in names or self._is_declared(name):
             return ""

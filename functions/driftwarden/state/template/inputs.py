@@ -12,6 +12,8 @@ from driftwarden.resources.spec.partition import get_url_suffix
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
 
 ALL_PARAMETERS: Final = "*"
+NO_CONSUMER: Final = ""
+"""Replaces the logical id of the resource that uses a value, if no deployed resource does."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,7 +86,7 @@ class Lookups:
         raise ValueUnavailable("the nested stack's outputs were not read")
 
     def get_stack_output(self, reference: OutputReference, consumer: str) -> StackOutput:
-        """Return another stack's output. `consumer` is the logical id of the resource that uses it, or ""."""
+        """Return another stack's output. `consumer` is the logical id of its user, or `NO_CONSUMER`."""
         raise ValueUnavailable("other stacks were not read")
 
     def read_attribute(self, record: ResourceState, name: str) -> Any:

@@ -3,6 +3,10 @@
 Most values follow from the template, its parameters and the physical ids. Others need a lookup in AWS, such
 as an export. What is still unknown then, such as a custom resource's attribute, is taken from the stack event
 in which CloudFormation recorded the resource's properties.
+
+Terms:
+    token: A placeholder text for an unknown value. A lookup gets one by raising `ValueUnavailable`.
+    consumer: The resource whose property is being evaluated. Its stack event replaces the tokens.
 """
 
 from __future__ import annotations
@@ -13,7 +17,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NoReturn
 
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, RETAIN_POLICIES, Properties, ResourceState, UnknownValue
@@ -23,9 +27,9 @@ from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.secrets.physical_ids import is_name_path
 from driftwarden.secrets.references import MASK
-from driftwarden.state.template.evaluator import UNKNOWN_ZONES, Evaluator, is_function
+from driftwarden.state.template.evaluator import REF_ATTRIBUTE, UNKNOWN_ZONES, Evaluator, is_function
 from driftwarden.state.template.identifiers import ResourceIdentity
-from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs
+from driftwarden.state.template.inputs import ALL_PARAMETERS, NO_CONSUMER, Lookups, StackInputs
 from driftwarden.state.template.parser import Template, TemplateError
 from driftwarden.state.template.stack_outputs import OutputReference, add_current_outputs
 from driftwarden.state.template.unknowns import SECRET, PathCollector, collapse, fill_unknowns, has_secret
@@ -42,7 +46,7 @@ class _Property(NamedTuple):
     name: str
 
 
-_NO_CONSUMER: Final = _Property("", "")
+_NO_PROPERTY: Final = _Property(logical_id=NO_CONSUMER, name="")
 """Stands for an expression outside the properties of resources, such as an output."""
 
 
@@ -55,7 +59,7 @@ class TemplateResolver:
         template: The parsed template.
         inputs: The values with which the stack was deployed.
         lookups: Supplies what only AWS knows. Without it, those values are unknown.
-        trusts_outputs: Whether to use another stack's output although it may have changed since the deploy.
+        uses_current_outputs: Whether to use other stacks' outputs that may have changed since the deploy.
     """
 
     def __init__(
@@ -64,13 +68,13 @@ class TemplateResolver:
         inputs: StackInputs,
         lookups: Lookups | None = None,
         *,
-        trusts_outputs: bool = False,
+        uses_current_outputs: bool = False,
     ) -> None:
         self._template = template
         self._inputs = inputs
         self._lookups = lookups or Lookups()
-        self._trusts_outputs = trusts_outputs
-        self._trusting_resolver: TemplateResolver | None = None
+        self._uses_current_outputs = uses_current_outputs
+        self._current_outputs_resolver: TemplateResolver | None = None
         functions = {}
         if lookups:
             functions["Fn::GetStackOutput"] = self._get_stack_output
@@ -85,12 +89,17 @@ class TemplateResolver:
         self._in_progress: list[_Property] = []
 
     def resolve_resource(self, logical_id: str) -> ResourceState:
-        """Return the state of a resource in the template, whatever its condition."""
+        """Return the state of a resource in the template, whatever its condition.
+
+        An output of another stack that may have changed since the deploy is unknown. A second resolver then
+        resolves the resource with today's outputs, for the record's `current_outputs`. A scan uses those to
+        confirm a live value, but never to report drift.
+        """
         record = self._build_record(logical_id)
-        if self._trusting_resolver is None or not record.unknown_values:
+        if self._current_outputs_resolver is None or not record.unknown_values:
             return record
-        current = self._trusting_resolver.resolve_resource(logical_id)
-        locators = self._trusting_resolver._get_identity(logical_id).locators
+        current = self._current_outputs_resolver.resolve_resource(logical_id)
+        locators = self._current_outputs_resolver._get_identity(logical_id).locators
         return add_current_outputs(record, current, locators)
 
     def _build_record(self, logical_id: str) -> ResourceState:
@@ -195,7 +204,7 @@ class TemplateResolver:
     def _consumer(self) -> _Property:
         """The property that is being evaluated."""
         if not self._in_progress:
-            return _NO_CONSUMER
+            return _NO_PROPERTY
         return self._in_progress[-1]
 
     def _fill_from_event(self, logical_id: str, name: str, value: Any) -> Any:
@@ -235,30 +244,41 @@ class TemplateResolver:
             return self.evaluator.reasons.add(reference.label, error)
 
     def _find_deployed_output(self, reference: OutputReference) -> str:
-        consumer, name = self._consumer
-        # Read even if there is an event, which would have a secret output in plaintext.
+        """Return the value that another stack's output had when the consumer was deployed.
+
+        AWS returns only the current value. The first rule that applies decides:
+
+        1. A secret output is `SECRET`. This comes first, because the stack event has it in plaintext.
+        2. Without a consumer, there is no deploy to compare with, so the value is unknown.
+        3. If the consumer's stack event has the property, the event supplies the value.
+        4. The current value is used if the other stack was not updated since, or with `uses_current_outputs`.
+        5. Otherwise, the value is unknown.
+
+        Raises:
+            ValueUnavailable: The output cannot be read, or rule 2, 3 or 5 applies.
+        """
+        consumer, property_name = self._consumer
         output = self._lookups.get_stack_output(reference, consumer)
         if output.value == MASK:
             return SECRET
-        if not consumer:
+        if consumer == NO_CONSUMER:
             raise ValueUnavailable("its deployed result is not available")
 
-        # The event has the deployed value. The error makes a token, which `_fill_from_event` replaces.
         event = self._get_event(consumer)
-        if isinstance(event, Mapping) and name in event:
-            raise ValueUnavailable("the stack event does not contain it")
-        if self._trusts_outputs or not output.may_have_changed:
+        if isinstance(event, Mapping) and property_name in event:
+            _defer_to_event()
+        if self._uses_current_outputs or not output.may_have_changed:
             return output.value
 
-        # A second resolver uses the current output, for a scan to confirm it against the live value.
-        if self._trusting_resolver is None:
-            self._trusting_resolver = TemplateResolver(
-                self._template, self._inputs, self._lookups, trusts_outputs=True
+        # `resolve_resource` adds the current outputs only once this second resolver exists.
+        if self._current_outputs_resolver is None:
+            self._current_outputs_resolver = TemplateResolver(
+                self._template, self._inputs, self._lookups, uses_current_outputs=True
             )
         raise ValueUnavailable("that stack was updated after this resource was deployed")
 
     def get_attribute(self, logical_id: str, name: str) -> Any:
-        """Return a resource's attribute, or its `Ref` if `name` is "". Raises `ValueUnavailable`."""
+        """Return a resource's attribute, or its `Ref` for `REF_ATTRIBUTE`. Raises `ValueUnavailable`."""
         consumer = self._consumer.logical_id
         self._dependencies[consumer].add(logical_id)
         if logical_id not in self._template.resources or not self._inputs.physical_ids.get(logical_id):
@@ -274,14 +294,14 @@ class TemplateResolver:
         if is_credential or self._has_secret_name(identity.record):
             return SECRET
 
+        # Some attributes can change after the deploy, so the event is a better source than a live read.
         declared = identity.spec.attributes.get(name)
         prefers_event = isinstance(declared, LiveAttribute) and declared.prefer_event
-        if prefers_event and consumer and self._get_event(consumer):
-            # This makes a token. The reason is shown only if `_fill_from_event` cannot replace it.
-            raise ValueUnavailable("the stack event does not contain it")
-        if name:
-            return identity.get_attribute(name)
-        return identity.id
+        if prefers_event and consumer != NO_CONSUMER and self._get_event(consumer):
+            _defer_to_event()
+        if name == REF_ATTRIBUTE:
+            return identity.id
+        return identity.get_attribute(name)
 
     def _has_secret_name(self, record: ResourceState) -> bool:
         """Return whether the physical id, and so every ARN, may contain a NoEcho value."""
@@ -293,6 +313,14 @@ class TemplateResolver:
             is_secret = any(SECRET in str(self._get_property(logical_id, name)) for name in names)
             self._secret_names[logical_id] = is_secret
         return self._secret_names[logical_id]
+
+
+def _defer_to_event() -> NoReturn:
+    """Leave a value unknown for now, so that `_fill_from_event` takes it from the consumer's stack event.
+
+    The user sees this reason only if that fails.
+    """
+    raise ValueUnavailable("the stack event does not contain it")
 
 
 @contextmanager

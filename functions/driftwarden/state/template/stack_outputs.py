@@ -89,7 +89,8 @@ def add_current_outputs(
 
     outputs = CurrentOutputs(resolved=current.properties, unresolved=record.properties, paths=paths)
     assumed = {name: current.properties[name] for name in sorted(locators) if overlaps((name,), paths)}
-    if not record.id_error or current.id_error or not assumed:
+    needs_outputs_for_id = record.id_error is not None and current.id_error is None
+    if not needs_outputs_for_id or not assumed:
         return replace(record, current_outputs=outputs)
 
     # The resource can be located only with the current outputs. Its id is then a guess, and not verified.
