@@ -1,4 +1,12 @@
-"""AWS clients, created lazily and cached per service, region and retry policy."""
+"""AWS clients, created lazily and cached per service, region and retry policy.
+
+A client's "purpose" selects its attempts and timeouts:
+    read: Requests that are safe to retry.
+    write: Requests that must be sent only once.
+    identity: STS requests that identify the caller or assume a role.
+    call: Synchronous Lambda invocations.
+    probe: Requests to an endpoint that may be unreachable.
+"""
 
 from __future__ import annotations
 

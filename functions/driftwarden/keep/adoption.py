@@ -53,7 +53,11 @@ _CDK_DESCRIPTION: Final = re.compile(r"(from|to) \S+:.+")
 
 
 class _WrittenResources(OtherStacks):
-    """Presents what a deployment writes as another stack's resources, whose values a comparison verifies."""
+    """Presents the resources that a deployment writes as if another stack declared them.
+
+    A scan already checks whether another stack's resource explains a live value, such as an added ingress
+    rule. This lets `match_other_declaration` use that check for the new template's own resources.
+    """
 
     def __init__(self, changes: Mapping[str, ResourceChange], ref: StackRef) -> None:
         self._resources: list[ForeignResource] = []
@@ -109,6 +113,7 @@ class AdoptionChecker:
             rule = replace_value(value, _DESCRIPTION, get_value(difference.live, _DESCRIPTION))
             new = replace(new, properties=replace_element(new.resource_type, new.properties, path, rule))
 
+        # A value that is unknown, masked or an unresolved reference cannot be shown to equal the live one.
         is_unresolved = resolve_baseline(new, self._scanner.state, self._scanner.resolver).cause
         if has_unknown(value) or MASK in iter_strings(value):
             return False
@@ -143,6 +148,7 @@ class AdoptionChecker:
 
         values = result.resolved_baseline.values
         for item in find_differences(result.record, values, result.live, context, include_foreign=True):
+            # A matching declaration suppresses the difference. One that differs is only named as its owner.
             is_declared = item.suppression and item.suppression.kind is SuppressionKind.OTHER_STACK
             if item.path == difference.path and (is_declared or item.owner_stack):
                 return bool(is_declared)

@@ -73,7 +73,7 @@ class DeclarationComparer:
             if not differs_only_in_lost_characters:
                 yield path, True
             elif restore_text(old, self.original_texts) != new:
-                yield path, False
+                yield path, False  # Nothing confirms that each `?` stood for the character that `new` has.
 
     @property
     def _has_lossy_text(self) -> bool:
@@ -93,6 +93,8 @@ def trace_expression(evaluator: Evaluator, expression: Any, path: Path = ()) -> 
     """Return the expression that yields the value at `path`, followed by everything that it reads.
 
     Two templates with equal traces give the same value, even if that value is unknown or secret.
+
+    For example, the trace of `!Ref Delay` is `[{"Ref": "Delay"}, "30"]` if that parameter is 30.
     """
     for step in path:
         if is_function(expression) or not isinstance(expression, Mapping):

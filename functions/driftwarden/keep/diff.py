@@ -64,7 +64,11 @@ def _mask_line(line: str, redactor: Redactor) -> str:
 
 
 def _list_secret_paths(template: Template, redactor: Redactor) -> list[Path]:
-    """Return the secret scalars, including the defaults and mapping entries that supply one in any stack."""
+    """Return the secret scalars, including the defaults and mapping entries that supply one in any stack.
+
+    For `Password: !Ref Secret`, the name `Secret` stays readable. It is collected in `source_names`, so that
+    the parameter's default is masked instead.
+    """
     masked = redactor.redact(mask_credentials(template.document, (), "", lambda _: MASK))
     leaves = list(iter_leaves(template.document))
 

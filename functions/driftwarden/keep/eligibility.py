@@ -25,6 +25,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.entropy import is_opaque
 
 _VARIABLE_PATH: Final = re.compile(r"(?i)(Variables?|DefaultArguments|OptionSettings)/|Environment/\d")
+"""Matches the path of a variable, such as `Environment/Variables/TOKEN` or `Environment/0/Value`."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -81,7 +82,10 @@ def check_stack(state: StackState) -> None:
 
 
 def check_candidate(item: Candidate) -> None:
-    """Raise Refusal if a finding must not be kept, in a template or in a program."""
+    """Raise Refusal if a finding must not be kept, in a template or in a program.
+
+    If several reasons apply, the user sees the first.
+    """
     finding = item.finding
     difference = item.difference
     if finding.kind is Kind.DELETED:

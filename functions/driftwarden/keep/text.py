@@ -2,7 +2,13 @@
 
 Loading and dumping a file would lose its comments and layout. This module finds the range of characters of
 each value, and replaces only that. For example, `Edit(("Delay",), 9)` turns `Delay: 1  # seconds` into
-`Delay: 9  # seconds`. `render.py` writes the new values, and defines "flow", "block", "member" and "margin".
+`Delay: 9  # seconds`. `render.py` writes the new values.
+
+Terms:
+    member: An entry of a map, or an element of a list. `member_start` is where its key or dash is.
+    flow style: With brackets, as in `[a, b]` and all JSON. Block style has a line for each member.
+    block scalar: A string on the lines below a `|` or `>`.
+    margin: The whitespace that indents a line to a member's column.
 """
 
 from __future__ import annotations
@@ -40,7 +46,7 @@ class TemplateText:
     def apply(self, edit: Edit) -> str:
         """Return the whole text after an edit. A path through an alias changes the anchor."""
         parent, depth = self._tree.find(edit.path[:-1])
-        key = edit.path[depth]
+        key = edit.path[depth]  # The last step of the path, or the first one that the file lacks.
         exists = key in parent.members
         if edit.value is ABSENT and not exists:
             raise Refusal("The value comes from a YAML merge key")
@@ -156,6 +162,7 @@ class TemplateText:
             separator = ", "
             member = self._renderer.render_flow_member(key, value)
 
+        # A line after some block scalars changes their value. A map's new entry can go before those instead.
         if index == 0 or (isinstance(key, str) and neighbour.end in self._tree.open_ends):
             return self._splice(neighbour.member_start, neighbour.member_start, member + separator)
         end = neighbour.end

@@ -3,6 +3,14 @@
 A live value cannot simply be copied. It can have read-only fields, another order, or a "stand-in", which is
 what AWS returns for a setting that is not set. The plan also changes as little as it can: if the file has
 `Action: [b, a]` and AWS returns `[a, b, c]`, the result is `[b, a, c]`.
+
+`prop` is a property path with its schema (`shape`) and these flags:
+    free: It is inside a free-form map or a document, whose keys the schema does not list.
+    closed: It is inside a document to which AWS adds no keys.
+    is_unknown: Neither the schema nor the type's declaration has this field.
+    never_read_back, is_unread: AWS or the reader does not return it, so its absence means nothing.
+
+`has_elements(prop)` means a list whose elements have paths of their own, as tags do.
 """
 
 from __future__ import annotations
@@ -196,7 +204,8 @@ class ValuePlanner:
                 declared = get_value(wanted, path)
                 value = to_declared_value(prop, live)
                 if declared is ABSENT:
-                    is_current = rule.value is UNKNOWN or value == prop.get_default(self._live, self._live)
+                    is_chosen_by_aws = rule.value is UNKNOWN
+                    is_current = is_chosen_by_aws or value == prop.get_default(self._live, self._live)
                 else:
                     is_current = normalize(declared) == normalize(live)
                 if not is_current:
@@ -224,6 +233,7 @@ class ValuePlanner:
         return live
 
     def _merge_lists(self, prop: PropertyContext, declared: list[Any], live: list[Any]) -> list[Any]:
+        """Return the live elements, in the file's order unless the order has a meaning."""
         element = prop.element
         pairs = pair_elements(declared, live, lambda old, new: self._is_same(element, old, new))
         in_live_order = list(live)

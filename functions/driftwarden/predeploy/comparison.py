@@ -85,7 +85,10 @@ class TemplateComparer:
     def compare_expressions(
         self, old: Any, new: Any, path: Path = (), record: ResourceState | None = None
     ) -> Comparison:
-        """Compare two CloudFormation expressions at a path. For properties, `record` is their resource."""
+        """Compare two CloudFormation expressions at a path. For properties, `record` is their resource.
+
+        It compares their traces. A trace is the expression and all that it reads, such as parameter values.
+        """
         before = trace_expression(self._deployed.evaluator or self._evaluator, old, path)
         after = trace_expression(self._evaluator, new, path)
         if record:
@@ -95,6 +98,7 @@ class TemplateComparer:
             return Comparison(undetermined_reason=str(self._reasons.explain(tokens)))
         if before == after:
             return UNCHANGED
+        # CloudFormation can return `café` as `caf?`. With no originals, such a difference is undetermined.
         comparer = DeclarationComparer(compares_text=True, original_texts={})
         if any(is_certain for _, is_certain in comparer.iter_changes(before, after)):
             return CHANGED

@@ -1,7 +1,7 @@
 """Choose the parameter values with which a new template is evaluated.
 
 A parameter has the value that the deployment passes, or else the deployed value that it keeps, or else its
-default. Without any, it gets a token from `mark_undetermined`, and what depends on it "may change".
+default. Without any, it gets a token (a placeholder text), and what depends on it "may change".
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from driftwarden.state.template.unknowns import SECRET, collapse
 def create_evaluator(template: Template, new: NewStack, deployed: DeployedStack, **lookups: Any) -> Evaluator:
     """Return an evaluator with the values of `new`. `lookups` are the other arguments of `Evaluator`."""
     kept = new.kept_parameters
-    if kept is None:
+    if kept is None:  # The deployment keeps all deployed values, whereas `{}` keeps none.
         kept = deployed.inputs.parameters
     values = {**kept, **new.parameters}
     register_no_echo(template, values, deployed.access.secrets.redactor)
@@ -42,13 +42,14 @@ def create_evaluator(template: Template, new: NewStack, deployed: DeployedStack,
     )
     evaluator = Evaluator(template, inputs, reasons=deployed.access.reasons, **lookups)
 
+    # The evaluator reads parameters as CloudFormation has deployed them. Three kinds need a correction.
     for name, text in (texts | resolved).items():
         if evaluator.parameters[name] == SECRET:
             is_kept = name in kept and name not in new.parameters
-            if not is_kept:
+            if not is_kept:  # All secrets have the same token, so a new one would look unchanged.
                 evaluator.parameters[name] += _mark_secret(name, text, deployed)
         elif has_unknown(text):
-            evaluator.parameters[name] = text  # A list would claim to know its length.
+            evaluator.parameters[name] = text  # Undo any split at commas: the length is unknown too.
         elif deployed.is_cdkd and template.parameters[name]["Type"] == "Number":
             # Cdkd keeps a `Number` parameter as a number, whereas CloudFormation passes text.
             evaluator.parameters[name] = parse_scalar(text, ["number"])
@@ -84,7 +85,10 @@ def _format_value(name: str, value: Any, deployed: DeployedStack) -> str:
 
 
 def _mark_secret(name: str, text: str, deployed: DeployedStack) -> str:
-    """Return the tokens that say whether a secret changes. Its deployed value cannot be read."""
+    """Return the tokens that say whether a secret changes. Its deployed value cannot be read.
+
+    `text` may already have such tokens, for example from a parent stack. Otherwise it "may change".
+    """
     if tokens := collapse([text, SECRET]).replace(SECRET, ""):
         return tokens
     reason = "it is a secret, so it cannot be compared with the deployed value"

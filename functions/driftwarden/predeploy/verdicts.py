@@ -74,6 +74,11 @@ class VerdictRules:
     def _decide_edit(
         self, result: ResourceScanResult, difference: Difference, change: ResourceChange, new: ResourceState
     ) -> Decision | None:
+        """Decide on an edit of a resource that stays in the stack. None means that no known change hits it.
+
+        The first rule that applies decides. Adoption comes first, because even a replacement keeps a declared
+        value. The certain ways to lose the edit come before the possible ones.
+        """
         old = self.scanner.state.records[new.logical_id]
         if old.resource_type == new.resource_type and self.adoption.is_declared(result, difference, new):
             return Decision(Verdict.ADOPTED, "the new template declares the live value")

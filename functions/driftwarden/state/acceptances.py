@@ -1,4 +1,9 @@
-"""Stores who accepted which finding and when, in one object per stack outside `state.json`."""
+"""Stores who accepted which finding and when, in one object per stack outside `state.json`.
+
+An acceptance ends when it expires, or when its property is "redeclared". For example, accepting a live
+`DelaySeconds` of 9 against a declared 1 holds until a deploy declares 5 or replaces the queue. To detect
+that, each entry has a digest of the declaration at the time (`digest_scope`).
+"""
 
 import hashlib
 from collections.abc import Callable, Container, Mapping, Sequence
@@ -62,7 +67,11 @@ class AcceptanceEntry(ExtensibleModel):
         return self.expires < datetime.now(UTC).date().isoformat()
 
     def is_redeclared(self, record: ResourceState) -> bool:
-        """Return whether a deploy replaced the resource, or changed its declaration at the path."""
+        """Return whether a deploy replaced the resource, or changed its declaration at the path.
+
+        The digest also changes if a value only becomes known or unknown, which is no deploy. So a failed
+        lookup gives False, and otherwise each form of the declaration must differ from the stored digest.
+        """
         unknown = (value.path[:1] for value in record.unknown_values if value.fixable)
         has_failed_lookup = record.id_error or self.path[:1] in unknown
         if has_failed_lookup:

@@ -61,6 +61,7 @@ def _default_to(default: Any) -> WrapValidator:
 
 
 Lenient: TypeAlias = Annotated[T | None, _default_to(None)]
+"""A field that is None if it is invalid, so that the rest of the state stays readable."""
 Segment: TypeAlias = str | Annotated[int, Field(ge=0)]
 LeafPath: TypeAlias = Annotated[list[Segment], Field(min_length=1)]
 
@@ -130,6 +131,7 @@ class CrossStackRead(StateModel):
 
 
 CrossStackReads: TypeAlias = Annotated[list[Lenient[CrossStackRead]] | None, _default_to([None])]
+"""An invalid list counts as one malformed entry, so that it gives `UNKNOWN_REGION` instead of no region."""
 
 
 class StackBody(StateModel):
@@ -214,6 +216,7 @@ def check_version_writable(state: StackState) -> None:
 
 
 def _check_version(version: Any, min_reader_version: Any, subject: str) -> None:
+    """Accept a known version, or a newer one whose `minReaderVersion` is known. Raises StateUnreadable."""
     needed = version
     if type(version) is int and version > NEWEST_VERSION:
         needed = min_reader_version

@@ -92,7 +92,8 @@ class StateStore(StackSource):
         """Return the ETag of every stack that has state, sorted by name and region.
 
         Legacy state without a region is listed with an empty region, and loading it raises StateUnreadable.
-        It is omitted if the stack has been migrated to a regional key.
+        It is omitted if the stack has been migrated to a regional key. Legacy state that names its region is
+        listed with an empty ETag.
         """
         return self._list(self._keys.root)
 

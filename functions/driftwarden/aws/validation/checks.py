@@ -22,7 +22,11 @@ MIN_ERROR_STATUS: Final = 300
 _NOT_MODIFIED: Final = 304
 _REQUEST_ID_HEADERS: Final = ("x-amzn-requestid", "x-amz-request-id", "x-amzn-request-id")
 _XML_PROTOCOLS: Final = frozenset({"query", "ec2", "rest-xml"})
-_XML_ROOT: Final = re.compile(rb"(?:\xef\xbb\xbf)?\s*(?:<[?!][^>]*>\s*)*<(?:[\w.-]+:)?([\w.-]+)")
+_XML_ROOT: Final = re.compile(
+    rb"(?:\xef\xbb\xbf)?\s*"  # A byte order mark.
+    rb"(?:<[?!][^>]*>\s*)*"  # The XML declaration, a doctype and comments.
+    rb"<(?:[\w.-]+:)?([\w.-]+)"  # The first tag. Its name is captured without the namespace prefix.
+)
 _ERROR_ROOTS: Final = ("Error", "ErrorResponse", "Response")
 _ERROR_HEADER: Final = "x-amzn-errortype"
 

@@ -113,7 +113,8 @@ class StackCatalog:
                 self.warnings.append(f"The stacks nested in {parent.name} are not listed: {error}")
 
         nested = {arn for arns in children.values() for arn in arns.values()}
-        # A resource list that is unreadable or still changing does not show that a stack was retained.
+        # A stack that its parent no longer lists was retained, and counts as a root. That cannot be concluded
+        # if the parent's resource list is unreadable or still changing.
         unsettled = {arn for arn, stack in stacks.items() if arn not in children or stack.is_deploying}
         roots = [
             stack

@@ -64,7 +64,7 @@ class StackContents:
         return children
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
-        """Implement `StackState.iter_versions`."""
+        """Yield the properties with which a resource was deployed, newest first (see `ResourceHistory`)."""
         with self._lock:
             self._history = self._history or ResourceHistory(self._api, self._arn, self.list_resources())
         return self._history.iter_versions(logical_id)
@@ -95,6 +95,11 @@ class StackContents:
         return None
 
     def _read_events_until(self, key: tuple[str, str]) -> None:
+        """Read events, newest first, until the resource `key` has a completed one.
+
+        A resource's first completed event is what is deployed. Each event read before that one overwrites
+        `_attempted`, which so ends up with the earliest write after the deploy.
+        """
         try:
             while key not in self._deployed:
                 event = next(self._events, None)

@@ -2,6 +2,14 @@
 
 The template of such a stack can differ from what is deployed. For example, an update without rollback leaves
 some resources with their new properties and others with their old ones. Only the stack's events show which.
+
+Terms:
+    row: A resource's entry in `ListStackResources`. Its "record" is the `ResourceState` built here.
+    declared: In the stack's current template.
+    recorded: A stack event has the resource's properties. "Unrecorded" is neither declared nor recorded.
+    interrupted: A write to the resource failed or did not finish.
+    reached: Interrupted, or updated by the failed operation.
+    uncertain: Possibly deployed with other properties than the template's.
 """
 
 from __future__ import annotations
@@ -98,6 +106,7 @@ class FailedStackLoader:
         reached = self._select(self._was_reached)
         uncertain = reached | self._unrecorded
         if self._stack.status == "UPDATE_FAILED":
+            # The stack has the new template, so even a resource that was not reached can differ from it.
             uncertain = frozenset(self._rows)
         return FailedOperation(
             is_update=self._stack.has_failed_update,
@@ -147,6 +156,7 @@ class FailedStackLoader:
         return record
 
     def _load_versions(self) -> list[RecordedVersion]:
+        """Return the stack as last deployed and, if a write was interrupted, also as it was attempted."""
         declared = {name: self._load_record(self._loader, name) for name in self._rows}
         deployed = self.load_last_deployed(self._rows)
         versions = [RecordedVersion(records=declared | deployed, recorded=frozenset(deployed))]

@@ -41,12 +41,19 @@ class ResourceHistory:
         self._lock = threading.Lock()
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
         self._error = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
-        self._is_rolled_back = False
+        self._in_rolled_back_operation = False
         self._versions: defaultdict[str, list[str | _Start]] = defaultdict(list)
         """By logical id, each version's `ResourceProperties`, newest first, and then the resource's start."""
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
-        """Implement `StackState.iter_versions`."""
+        """Yield the properties with which a resource was deployed, newest first, or UNKNOWN if unrecorded.
+
+        A creation is ABSENT. For example, a queue that was created and then updated twice gives the second
+        update, the first update and ABSENT. An imported resource ends without ABSENT.
+
+        Raises:
+            StateError: The events cannot be read that far back.
+        """
         for index in count():
             version = self._get_version(logical_id, index)
             if version is _Start.CREATED:
@@ -68,7 +75,7 @@ class ResourceHistory:
                     event = next(self._events, None)
                     if not event:
                         break
-                    self._add(event)
+                    self._add_event(event)
             except StateError as error:
                 self._error = str(error).rstrip(".")
             if len(versions) <= index:
@@ -78,14 +85,19 @@ class ResourceHistory:
     def _add_stack_event(self, status: str, reason: str) -> None:
         # The events are newest first, so an operation's outcome precedes those of its resources.
         if "ROLLBACK" in status or status.endswith("_COMPLETE"):
-            self._is_rolled_back = "ROLLBACK" in status
+            self._in_rolled_back_operation = "ROLLBACK" in status
         elif status == "REVIEW_IN_PROGRESS" or (status, reason) == ("CREATE_IN_PROGRESS", "User Initiated"):
             # The stack starts here, so a deployed resource without an import was created.
             for versions in self._versions.values():
                 if versions:
                     versions.append(_Start.CREATED)
 
-    def _add(self, event: Item) -> None:
+    def _add_event(self, event: Item) -> None:
+        """Record the next older event.
+
+        An import or a creation always starts a resource's history. An update adds a version, and a
+        replacement counts as a creation, but only if their operation was not rolled back.
+        """
         name = event.get("LogicalResourceId", "")
         physical_id = event.get("PhysicalResourceId")
         status = event.get("ResourceStatus", "")
@@ -102,7 +114,7 @@ class ResourceHistory:
             versions.append(_Start.IMPORTED)
         elif status == "CREATE_COMPLETE":
             versions.append(_Start.CREATED)
-        elif self._is_rolled_back:
+        elif self._in_rolled_back_operation:
             return  # A rollback can skip a resource, and still report UPDATE_COMPLETE.
         elif status == "UPDATE_COMPLETE":
             versions.append(properties)

@@ -1,7 +1,8 @@
 """Builds a stack's resource states from its template, and answers the resolver's lookups from AWS.
 
 A "row" is a resource's entry in `ListStackResources`, and a "record" is its `ResourceState`. A "lookup" gets
-a value that the template does not contain, such as an export or another stack's output.
+a value that the template does not contain, such as an export or another stack's output. The stack
+with that output is the "producer", and the resource that uses it is the "consumer".
 """
 
 from __future__ import annotations
@@ -103,10 +104,10 @@ class StackLoader(Lookups):
         return records
 
     def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
-        """Return those of the given resources that a running or failed deployment has not settled.
+        """Return those of the given resources that a running or failed deployment may still change.
 
-        A resource has finished once everything that it refers to has. The others' status does not show
-        whether the template has changed them.
+        These are the resources whose status is not stable, those not created yet, and all that refer to one
+        of them. CloudFormation deploys in dependency order, so a dependent's status can be an old one.
         """
         resources = self._template.resources
         rows = self._rows
@@ -154,7 +155,11 @@ class StackLoader(Lookups):
         return found
 
     def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
-        """Set `without_lookups` on the results of `load_records` that depend on a lookup."""
+        """Set `without_lookups` on the results of `load_records` that depend on a lookup.
+
+        It is the record with those values unknown. A finding may have been accepted while a lookup failed,
+        and its acceptance then matches only that form.
+        """
         result = dict(records)
         if not self._has_lookups:
             return result
@@ -208,6 +213,7 @@ class StackLoader(Lookups):
             stack_tags=self._tags,
             deployed_at=deployed_at,
             resolved_at=self._stack.get_earliest_resolution(deployed_at),
+            # CloudFormation can return `?` for a non-ASCII character, so an id with one may be wrong.
             has_lossy_text=True,
             may_be_imported=status != "CREATE_COMPLETE",
             id_verified=record.id_verified and "?" not in record.physical_id,
@@ -233,7 +239,7 @@ class StackLoader(Lookups):
         if name not in self._stack.outputs:
             raise ValueUnavailable("that stack does not have this output")
         if name not in self._secret_outputs:
-            # Outputs of two stacks can refer to each other. The origin of such a value is unknown.
+            # Outputs of two stacks can refer to each other. Such a cycle finds this entry, and is masked.
             self._secret_outputs[name] = True
             self._secret_outputs[name] = self.resolver.is_secret_output(name)
         if self._secret_outputs[name]:

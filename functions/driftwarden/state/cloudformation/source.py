@@ -1,4 +1,8 @@
-"""The `StackSource` for CloudFormation. It only reads stacks, and never updates one."""
+"""The `StackSource` for CloudFormation. It only reads stacks, and never updates one.
+
+A nested stack is named `Shop~Jobs`, after its parent and its logical id. Its "lineage" is the list of stacks
+from the root down to it. A "revision" is a hash that changes with every stack operation.
+"""
 
 from __future__ import annotations
 
@@ -195,7 +199,7 @@ class CloudFormationSource(StackSource):
             is_own=any(member.is_own for member in lineage),
         )
         if failed := find_failed(lineage):
-            names = ref.lineage[::-1]
+            names = ref.lineage[::-1]  # `ref.lineage` runs the other way, from the stack up to the root.
             origin = replace(origin, failed_stack=names[lineage.index(failed)], failed_status=failed.status)
 
         parent = None

@@ -1,4 +1,8 @@
-"""The declarations of the CloudFormation stacks in one region."""
+"""The declarations of the CloudFormation stacks in one region.
+
+A scan uses them to tell whether another stack declares something that it found, such as a role's policy.
+Only the requested and the commonly attached types are resolved. The others are marked `NOT_LOADED`.
+"""
 
 from __future__ import annotations
 

@@ -79,7 +79,7 @@ class StackDeclarations:
 
     def covers(self, type_names: Collection[str]) -> bool:
         """Return whether all resources of these types are loaded."""
-        return all(self.by_type.get(name, b"") is not NOT_LOADED for name in type_names)
+        return all(self.by_type[name] is not NOT_LOADED for name in type_names if name in self.by_type)
 
     def list_resources(self, type_name: str) -> list[ForeignResource]:
         """Decode the resources of one type."""
@@ -105,7 +105,7 @@ class StackDeclarations:
         return resources
 
     def add_records(self, records: Mapping[str, ResourceState]) -> StackDeclarations:
-        """Return a copy with these resources. Captured values are dropped and references stay unresolved."""
+        """Return a copy with these resources. Only declared values are kept, with references unresolved."""
         rows = defaultdict(list)
         redactor = Redactor()
         try:
@@ -157,6 +157,7 @@ def _summarize(record: ResourceState, records: Mapping[str, ResourceState], reda
 
 
 def _summarize_calls(properties: Properties) -> dict[str, Any]:
+    """Return the SDK calls of a CDK `AwsCustomResource`, without their payloads."""
     summary = {"ServiceToken": properties.get("ServiceToken")}
     for event in ("Create", "Update"):
         call = json_document(properties.get(event))

@@ -2,6 +2,12 @@
 
 A query lists the stacks to learn their current revisions. It takes each stack's summary from this process's
 cache, or else from the stored index (`storage.py`). Only the remaining stacks are loaded from AWS.
+
+Terms:
+    key: The S3 URI of a stack's state, or its ARN.
+    revision: Changes when the stack is deployed. A summary with an empty one is never reused.
+    summary: A stack's `StackDeclarations`. It "covers" the types of which it lacks no resource.
+    excluded: The stack that is being scanned, which asks what the others declare.
 """
 
 from __future__ import annotations
@@ -28,7 +34,11 @@ _TIMED_OUT: Final = "It was not read within the time limit of an ownership check
 
 
 _cache: Final[dict[tuple[str, str], IndexContent]] = {}
-"""Reused by warm Lambda invocations. Keyed by location and storage, so stored claims reach no other user."""
+"""Reused by warm Lambda invocations, by location and storage bucket.
+
+Scanners can write the stored index, so a revert must not trust it. The bucket in the key keeps its content
+away from an index without storage.
+"""
 
 
 class DeclarationSource(Protocol):
@@ -150,6 +160,7 @@ class StackIndex:
         return self.source.location, self._storage.bucket_name
 
     def _get_stacks(self) -> dict[str, StackDeclarations]:
+        """Return the summary of each listed stack that has one, by key."""
         listed = self._list()
         stacks = self._content.stacks
         # In cdkd's bucket, a regional key takes precedence over a leftover legacy key.
@@ -166,7 +177,7 @@ class StackIndex:
         return current
 
     def _merge(self, cached: IndexContent) -> None:
-        """Take the cached summaries that are current and have more types loaded than ours."""
+        """Take the cached summaries that are current and cover all types that ours have loaded."""
         stacks = self._content.stacks
         now = time.time()
         self._by_type.clear()
@@ -195,6 +206,7 @@ class StackIndex:
         return outdated
 
     def _update(self, type_names: Collection[str], excluded: StackRef) -> None:
+        """Get the summaries that are missing or lack these types, and share them with later queries."""
         content = self._content
         outdated = self._find_outdated(type_names, excluded)
         if outdated and self._storage:

@@ -125,7 +125,8 @@ class OwnershipLookup:
     def get_indexes(self, region: str) -> RegionIndexes:
         """Return the indexes of the state bucket, if there is one, and of CloudFormation in a region."""
         with self._lock:
-            if not self._regions:
+            is_first_query = not self._regions
+            if is_first_query:
                 self._open_bucket()
             if region not in self._regions:
                 # Imported lazily: most scans of cdkd stacks check no ownership.
@@ -159,6 +160,8 @@ class OwnershipLookup:
 
 @dataclass(frozen=True, slots=True)
 class _IndexedStacks(OtherStacks):
+    """All stacks except `ref`, which is the one being scanned."""
+
     lookup: OwnershipLookup
     ref: StackRef
 
@@ -171,22 +174,26 @@ class _IndexedStacks(OtherStacks):
                 if any_region or self._may_share_region(resource.stack):
                     yield resource
 
-        global_types = _select_global(type_names)
-        for index in self._load_remote(global_types):
-            yield from index.list_resources(global_types, self.ref)
+        cross_region_types = _select_cross_region(type_names)
+        for index in self._load_remote(cross_region_types):
+            yield from index.list_resources(cross_region_types, self.ref)
 
     def check_unread(self, *type_names: str) -> Answer:
+        """Return NO if `find_by_type` misses no resource of these types, or else why that is unknown.
+
+        It can miss one if a stack is unreadable, or while cdkd deploys: cdkd records a resource afterwards.
+        """
         indexes = self.lookup.get_indexes(self.ref.region)
-        global_types = _select_global(type_names)
+        cross_region_types = _select_cross_region(type_names)
         for index in indexes.cdkd:
             for ref in index.list_deploying():
-                if ref != self.ref and (global_types or self._may_share_region(ref)):
+                if ref != self.ref and (cross_region_types or self._may_share_region(ref)):
                     return build_deploying_answer(ref)
 
         problems = []
         if self.lookup.bucket_failure:
             problems.append(self.lookup.bucket_failure)
-        for index in indexes.list_all() + self._load_remote(global_types):
+        for index in indexes.list_all() + self._load_remote(cross_region_types):
             if failures := index.list_failures(self.ref):
                 problems.append(_format_failures(failures))
         if problems:
@@ -197,6 +204,7 @@ class _IndexedStacks(OtherStacks):
         return NO
 
     def check_changing(self, stack: StackRef) -> Answer:
+        """Return an unknown answer while the stack or one of its ancestors is being deployed, or else NO."""
         indexes = self.lookup.get_indexes(stack.region or self.ref.region)
         for index in indexes.select(stack.source):
             if any(stack == ref or stack.is_nested_in(ref) for ref in index.list_deploying()):
@@ -206,13 +214,13 @@ class _IndexedStacks(OtherStacks):
     def _may_share_region(self, other: StackRef) -> bool:
         return other.region in (self.ref.region, "")  # Legacy cdkd state can lack a region.
 
-    def _load_remote(self, global_types: Collection[str]) -> list[StackIndex]:
-        if not global_types:
+    def _load_remote(self, cross_region_types: Collection[str]) -> list[StackIndex]:
+        if not cross_region_types:
             return []
-        return self.lookup.load_remote_indexes(self.ref, global_types)
+        return self.lookup.load_remote_indexes(self.ref, cross_region_types)
 
 
-def _select_global(type_names: Collection[str]) -> list[str]:
+def _select_cross_region(type_names: Collection[str]) -> list[str]:
     return [name for name in type_names if name.startswith(_CROSS_REGION_TYPES)]
 
 
