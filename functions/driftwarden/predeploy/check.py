@@ -104,6 +104,11 @@ class _StackCheck:
             self._register_secrets()
 
     def build_result(self) -> StackPrediction:
+        """Return the verdicts, and name the resources that may change but were not fully compared.
+
+        Such a resource is a problem, which makes the check incomplete. If it can never be compared, for
+        example because its type is unsupported, it is only a warning.
+        """
         redact = self._deployment.access.secrets.redactor.redact_text
         problems = [*self._iter_stack_problems()]
         warnings = [*self._scan.report.warnings]
@@ -150,7 +155,7 @@ class _StackCheck:
             elif any(record.unsettled for record in state.records.values()):
                 yield _UNFINISHED
             elif state.records:
-                source.check_writable(self._ref)
+                source.check_writable(self._ref)  # Raises StateConflict for a failed CloudFormation stack.
         except StateConflict:
             yield _UNFINISHED
         except StateError as error:
@@ -158,7 +163,7 @@ class _StackCheck:
 
     def _iter_predictions(self) -> Iterator[Prediction]:
         scanner = self._scan.scanner
-        find_asset = NewStack().find_asset
+        find_asset = NewStack().find_asset  # Finds nothing. A removed or unreadable stack has no update.
         if any(change.record for change in self._changes.values()):
             find_asset = self._deployment.get_update(self._ref).new.find_asset
         rules = VerdictRules(scanner, self._changes, AdoptionChecker(scanner, self._changes, find_asset))

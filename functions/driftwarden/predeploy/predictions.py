@@ -1,4 +1,9 @@
-"""Turn a verdict into a `Prediction`, masking what either the deployed or the new template keeps secret."""
+"""Turn a verdict into a `Prediction`, masking what either the deployed or the new template keeps secret.
+
+A "baseline" is a declaration with its references resolved, and its `mask` marks where it has secrets. For
+example, if the new template replaces a plain password with a secret reference, only the new baseline may
+show that the live value must be masked.
+"""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ class StateKeys:
         return f"{self.build_stack_prefix(ref.name)}{ref.region}/{_STATE_FILE}"
 
     def build_legacy_state_key(self, name: str) -> str:
-        """Return the key in layout 1, which stores the region only in the object body."""
+        """Return the key of early cdkd versions, which store the region only in the object body."""
         return f"{self.build_stack_prefix(name)}{_STATE_FILE}"
 
     def build_lock_key(self, ref: StackRef) -> str:
@@ -45,7 +45,7 @@ class StateKeys:
         return f"{self.root}{name}/"
 
     def parse(self, key: str) -> StackRef | None:
-        """Return the stack of a state file key, or None for other keys. Layout 1 gives an empty region."""
+        """Return the stack of a state file key, or None for other keys. A legacy key has no region."""
         if not key.startswith(self.root):
             return None
         match key[len(self.root) :].split("/"):

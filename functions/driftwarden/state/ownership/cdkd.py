@@ -48,6 +48,10 @@ class CdkdDeclarations:
         return deploying
 
     def _check_lock(self, key: str) -> bool:
+        """Return whether a listed lock may belong to a deployment.
+
+        A lock that cannot be fetched counts as one. A corrupt or expired lock does not, nor one of our own.
+        """
         try:
             lock = read_lock(self._bucket, key)
         except StateError:

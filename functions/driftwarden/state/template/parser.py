@@ -158,7 +158,7 @@ def _measure(document: Any) -> int:
             raise TemplateError(_TOO_DEEP)
         if nodes > _MAX_NODES or characters > _MAX_CHARACTERS:
             raise TemplateError(_TOO_LARGE)
-    return characters + 3 * nodes
+    return characters + 3 * nodes  # About two quotation marks and a separator for each node.
 
 
 def _parse_text(text: str) -> Any:
