@@ -28,7 +28,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.discovery import refresh_accounts
 from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave
-from driftwarden.fleet.listing import StackListing, list_source_stacks, omit_invalid
+from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
 from driftwarden.fleet.marks import read_marks
 from driftwarden.fleet.organization import assume_organization_role, list_member_roles
 from driftwarden.fleet.sources import StateSource, build_fleet_sources
@@ -48,8 +48,6 @@ _LISTING_SECONDS: Final = 240
 _STEP_SECONDS: Final = 600
 """Limit for listing and event history together. It allows 125 pages at four seconds each, and leaves
 discovery a third of Lambda's timeout."""
-_ALL_REGIONS: Final = ""
-"""The key in `StackListing.problems` for a failure of the whole source."""
 _ACCOUNTS_PER_SHARD: Final = 25
 _MAX_SHARDS: Final = 40
 """The concurrency limit of an inline Map state."""
@@ -105,7 +103,7 @@ def collect_listings(
     sources = resolve_sources(event, environment, accounts)
     marks = []
     failed = StackListing(
-        (), {_ALL_REGIONS: "The step that lists it failed. Check the log of the fleet function."}
+        (), {WHOLE_SOURCE: "The step that lists it failed. Check the log of the fleet function."}
     )
     listings = dict.fromkeys(sources, failed)
     for number in event.shards:
@@ -193,7 +191,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
         except Exception as error:  # The account controls what is parsed here.
             if not isinstance(error, DriftwardenError):
                 logger.exception("Listing %s failed", source)
-            return StackListing((), {_ALL_REGIONS: redact_message(summarize_error(error))})
+            return StackListing((), {WHOLE_SOURCE: redact_message(summarize_error(error))})
         finally:
             # Lambda allows 1,024 file descriptors.
             clients.close_connections()

@@ -29,7 +29,7 @@ from driftwarden.secrets.aliases import get_aliases, get_ignoring_case
 
 def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
     """Return the live values that neither the template nor cdkd's capture records, including secrets."""
-    declared = get_declared_properties(result, record)
+    declared = get_template_values(result, record)
     captured = record.observed or {}
     root = get_root_context(record.resource_type)
     values = {}
@@ -50,7 +50,7 @@ def read_capture(result: ResourceScanResult, record: ResourceState) -> dict[str,
     return undeclared
 
 
-def get_declared_properties(result: ResourceScanResult, record: ResourceState) -> Properties:
+def get_template_values(result: ResourceScanResult, record: ResourceState) -> Properties:
     """Return the declared properties, with those defined indirectly, and under each name that AWS may use."""
     declared = dict(record.properties)
     if spec := get_declaration(record.resource_type):

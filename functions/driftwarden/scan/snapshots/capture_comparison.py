@@ -46,7 +46,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.capture import (
-    get_declared_properties,
+    get_template_values,
     is_externally_managed,
     is_object_list,
     read_capture,
@@ -112,9 +112,7 @@ class CaptureComparison:
         self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
-        self._expected = self._merge(
-            root, self._stored, self._current, get_declared_properties(result, record)
-        )
+        self._expected = self._merge(root, self._stored, self._current, get_template_values(result, record))
 
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their values are in the stored form."""
