@@ -72,6 +72,7 @@ def _apply_patch(update: ResourceUpdate, identifier: str) -> None:
 def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
     """Join the values of the type's primary identifier with pipes."""
     parts = [_find_identifier_part(update, name) for name in names]
+    # If a one-part identifier is found nowhere, the physical id is used, unless it is composite.
     if len(parts) == 1 and parts[0] is ABSENT and len(update.parts) == 1:
         parts = [update.id]
     if not parts or not all(isinstance(part, str) and part for part in parts):
@@ -162,4 +163,4 @@ CLOUD_CONTROL_TYPE: Final = ResourceType(
     writes=(_PATCH,),
     retryable_codes=("ConcurrentOperationException",),
 )
-"""Fallback declaration for any type with a Cloud Control handler."""
+"""Fallback declaration for any type with a Cloud Control handler. The registry fills in `name`."""

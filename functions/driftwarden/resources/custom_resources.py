@@ -1,4 +1,8 @@
-"""The CDK's standard custom resources whose effect can be read from AWS."""
+"""The CDK's standard custom resources whose effect can be read from AWS.
+
+`Custom::LogRetention` sets the retention of a log group. `Custom::VpcRestrictDefaultSG` removes the rules of
+a VPC's default security group, so each rule there that no stack declares is reported as added.
+"""
 
 from __future__ import annotations
 
@@ -73,8 +77,8 @@ def _build_rule_collection(name: str, field: str) -> ChildCollection:
         is_public=lambda rule: direction == "Ingress" and str(format_rule_key(rule)).endswith("/0"),
         removal=Removal(
             Write(f"Revoke{name}", request),
-            (build_arn_template("ec2", f"security-group/{_GROUP_ID}"),),
-            "the traffic that the rule allows is blocked",
+            resources=(build_arn_template("ec2", f"security-group/{_GROUP_ID}"),),
+            warning="the traffic that the rule allows is blocked",
         ),
     )
 

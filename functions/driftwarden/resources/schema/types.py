@@ -16,7 +16,11 @@ _EMPTY: Mapping[str, Any] = {}
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """Schema node that describes the type, default and comparison rules of one value."""
+    """Schema node that describes the type, default and comparison rules of one value.
+
+    `node` has the compact format of the bundled schemas, and its `ref` names an entry of `definitions`. A
+    shape with an empty node stands for a value that the schema does not describe.
+    """
 
     node: Mapping[str, Any] = field(default_factory=dict)
     definitions: Mapping[str, Any] = field(default_factory=dict)

@@ -34,7 +34,10 @@ CERTIFICATE_AUTHORITY = ParentType(
             field="Policy",
             declared_by=(
                 DeclaredBy(
-                    "AWS::RAM::ResourceShare", "ResourceArns", creates=_is_share_policy, is_implied=True
+                    "AWS::RAM::ResourceShare",
+                    parent="ResourceArns",
+                    creates=_is_share_policy,
+                    is_implied=True,
                 ),
             ),
             created_by="PutPolicy",

@@ -1,4 +1,8 @@
-"""Application Auto Scaling."""
+"""Application Auto Scaling.
+
+A scalable target lets AWS change a number of another resource, such as the task count of an ECS service. A
+live number within one of the (lowest, highest) ranges that `scaled_by` finds is not drift.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +54,7 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
 
             index_name = resource.partition("/index/")[2]
             for low, high in _list_ranges(target):
+                # The range of a DynamoDB index applies only to that element of the table's index list.
                 if index_name:
                     yield low, high, MatchByField("IndexName", index_name)
                 else:
@@ -98,6 +103,7 @@ def _is_declared_action(action: Child, read: ChildRead) -> bool:
 
 
 def _declare_actions(target: ResourceState, actions: list[Child]) -> Iterator[ResourceState]:
+    """Yield the target as if it declared the added recurring actions. An `at(...)` action runs only once."""
     recurring = [action for action in actions if not action.get("Schedule", "at(").startswith("at(")]
     declared = [*list_or_empty(target.properties.get("ScheduledActions")), *recurring]
     yield replace(target, properties={**target.properties, "ScheduledActions": declared})
@@ -112,7 +118,9 @@ _TARGET_CHILDREN = (
         identity="PolicyName",
         omit=("Alarms", "CreationTime"),
         declared_by=(
-            DeclaredBy("AWS::ApplicationAutoScaling::ScalingPolicy", "ScalingTargetId", "PolicyName"),
+            DeclaredBy(
+                "AWS::ApplicationAutoScaling::ScalingPolicy", parent="ScalingTargetId", keys="PolicyName"
+            ),
             DeclaredBy(
                 "AWS::ApplicationAutoScaling::ScalingPolicy",
                 keys=lambda record: record.physical_id.split("|"),
@@ -124,8 +132,8 @@ _TARGET_CHILDREN = (
         effect="An added policy changes the target's capacity",
         removal=Removal(
             Write("DeleteScalingPolicy", {**_TARGET, "PolicyName": "{child.PolicyName}"}),
-            _TARGET_ARNS,
-            "the target no longer scales on this policy",
+            resources=_TARGET_ARNS,
+            warning="the target no longer scales on this policy",
             in_bulk=True,
         ),
     ),
@@ -142,8 +150,8 @@ _TARGET_CHILDREN = (
         effect="An added schedule changes the target's capacity",
         removal=Removal(
             Write("DeleteScheduledAction", {**_TARGET, "ScheduledActionName": "{child.ScheduledActionName}"}),
-            _TARGET_ARNS,
-            "the target no longer scales on this schedule",
+            resources=_TARGET_ARNS,
+            warning="the target no longer scales on this schedule",
             in_bulk=True,
         ),
     ),

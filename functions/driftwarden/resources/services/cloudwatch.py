@@ -67,8 +67,8 @@ ALARM = ResourceType(
         BatchRead(
             "DescribeAlarms",
             {"AlarmNames": RESOURCE_NAMES, "AlarmTypes": ["MetricAlarm"], "MaxRecords": 100},
-            "MetricAlarms",
-            "AlarmName",
+            items_path="MetricAlarms",
+            item_name="AlarmName",
             max_names=100,
         ),
         build_tag_batch("ListTagsForResource", build_arn_template("cloudwatch", "alarm:{id}")),

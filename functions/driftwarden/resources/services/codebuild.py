@@ -132,7 +132,10 @@ def _preserve_uncaptured_fields(update: ResourceUpdate, request: dict[str, Any])
 
 
 def _merge_uncaptured(sent: Any, declared: Any, live: Any) -> Any:
-    """Add the uncaptured fields to a structure, or to each in a list. Declared values override live ones."""
+    """Add the uncaptured fields to a structure, or to each in a list. Declared values override live ones.
+
+    A field that `sent` already has is kept. Live fields are used only if the revert keeps the `type`.
+    """
     if isinstance(sent, list):
         declared_by_id = {_get_identifier(entry): entry for entry in declared}
         live_by_id = {_get_identifier(entry): entry for entry in live}
@@ -187,6 +190,7 @@ def _has_webhook(triggers: Any) -> bool:
 _ID_PARAMS: Final = {"name": "{id}", "tags": _get_live_tags}
 # Source and artifacts are sent together: a CODEPIPELINE source requires CODEPIPELINE artifacts.
 _UPDATE_SOURCE = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
+# Each `Write` is a request of its own, with only the properties that name it.
 _UPDATE_ENVIRONMENT = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
 _SETTINGS = Write("UpdateProject", _ID_PARAMS)
 _UPDATE_VISIBILITY = Write("UpdateProjectVisibility", {"projectArn": "{main.arn}"}, style="whole")
@@ -200,7 +204,15 @@ PROJECT = ResourceType(
     attributes={"Arn": build_arn_template("codebuild", "project/{id}")},
     camel_case_api=True,
     calls=(Call("BatchGetProjects", {"names": ["{id}"]}, result_path="projects.0"),),
-    batches=(BatchRead("BatchGetProjects", {"names": RESOURCE_NAMES}, "projects", "name", max_names=100),),
+    batches=(
+        BatchRead(
+            "BatchGetProjects",
+            {"names": RESOURCE_NAMES},
+            items_path="projects",
+            item_name="name",
+            max_names=100,
+        ),
+    ),
     uncaptured=("Triggers",),
     properties={
         "Artifacts": Prop(_ARTIFACTS, empty={}, write=_UPDATE_SOURCE, unset=ABSENT),

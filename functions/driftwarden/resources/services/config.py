@@ -36,6 +36,7 @@ CONFIG_RULE = ResourceType(
 
 
 def _read_recording(context: ResourceRead) -> Any:
+    """Return whether the recorder runs. A stopped one is not drift if the template does not start it."""
     is_recording = context.get("main.recording", False)
     is_optional = str(context.properties.get("StartedOnCreate")).lower() == "false"
     if is_optional and not is_recording:

@@ -122,8 +122,8 @@ REPOSITORY = ResourceType(
         BatchRead(
             "DescribeRepositories",
             {"repositoryNames": RESOURCE_NAMES},
-            "repositories",
-            "repositoryName",
+            items_path="repositories",
+            item_name="repositoryName",
             max_names=100,
         ),
         build_tag_batch("ListTagsForResource", build_arn_template("ecr", "repository/{id}"), "tags"),

@@ -87,8 +87,8 @@ _FILE_SYSTEM_CHILDREN = (
         effect="An added access point gives access to files as another user",
         removal=Removal(
             Write("DeleteAccessPoint", {"AccessPointId": "{child.AccessPointId}"}),
-            ("{child.AccessPointArn}",),
-            "clients can no longer mount through the access point; the files are kept",
+            resources=("{child.AccessPointArn}",),
+            warning="clients can no longer mount through the access point; the files are kept",
         ),
     ),
 )

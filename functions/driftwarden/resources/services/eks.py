@@ -1,4 +1,9 @@
-"""Amazon EKS."""
+"""Amazon EKS.
+
+An access entry that no stack declares is reported as added, with two exceptions. Entries of service-linked
+roles are ignored (`is_implicit`). Those that EKS creates for the cluster's creator or for a declared role are
+reported as not compared (`is_implied`).
+"""
 
 from __future__ import annotations
 
@@ -112,16 +117,26 @@ _ACCESS_ENTRIES = ChildCollection(
     declared_by=(
         DeclaredBy(
             "AWS::EKS::AccessEntry",
-            "ClusterName",
-            "PrincipalArn",
+            parent="ClusterName",
+            keys="PrincipalArn",
             values=pair_sets("AccessPolicies[*].PolicyArn", "AccessPolicies[*].AccessScope", camel_case=True),
         ),
         # EKS creates the entries of these roles (Amazon EKS User Guide, "Create access entries").
-        DeclaredBy("AWS::EKS::Capability", "ClusterName", "RoleArn", is_implied=True),
+        DeclaredBy("AWS::EKS::Capability", parent="ClusterName", keys="RoleArn", is_implied=True),
         DeclaredBy(
-            "AWS::EKS::FargateProfile", "ClusterName", "PodExecutionRoleArn", _get_node_role, is_implied=True
+            "AWS::EKS::FargateProfile",
+            parent="ClusterName",
+            keys="PodExecutionRoleArn",
+            child_key=_get_node_role,
+            is_implied=True,
         ),
-        DeclaredBy("AWS::EKS::Nodegroup", "ClusterName", "NodeRole", _get_node_role, is_implied=True),
+        DeclaredBy(
+            "AWS::EKS::Nodegroup",
+            parent="ClusterName",
+            keys="NodeRole",
+            child_key=_get_node_role,
+            is_implied=True,
+        ),
     ),
     is_implicit=lambda entry, read: not _is_node_entry(entry) and _is_service_entry(entry, read),
     is_implied=_is_implied_entry,
@@ -129,8 +144,8 @@ _ACCESS_ENTRIES = ChildCollection(
     effect="An added access entry lets a principal use the Kubernetes API",
     removal=Removal(
         Write("DeleteAccessEntry", {**_CLUSTER, "principalArn": "{child.principalArn}"}),
-        ("{child.accessEntryArn}",),
-        "the principal loses its access to the cluster",
+        resources=("{child.accessEntryArn}",),
+        warning="the principal loses its access to the cluster",
         refuse=_get_removal_refusal,
         in_bulk=True,
     ),

@@ -70,6 +70,10 @@ _MODIFY = Write(
 
 
 def _list_reboots(record: ResourceState, stack: SiblingLookup) -> list[tuple[str, ...]]:
+    """Return the AWS CLI arguments that reboot a cluster, or the clusters that use a parameter group.
+
+    The commands are only shown. `CACHE_CLUSTER` and `NODE_IDS` are placeholders for the operator to fill in.
+    """
     clusters = find_referrers(stack, CACHE_CLUSTER.name, "CacheParameterGroupName", record.physical_id)
     if record.resource_type == CACHE_CLUSTER.name:
         clusters = [record]

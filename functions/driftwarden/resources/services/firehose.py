@@ -109,6 +109,8 @@ def _convert_backup(description: Mapping[str, Any], declared: Mapping[str, Any])
 
 
 def _build_destination_reader(kind: str) -> Callable[[ResourceRead], Any]:
+    """Build a reader that returns ABSENT unless `kind` is the stream's first match in `_DESTINATIONS`."""
+
     def read(context: ResourceRead) -> Any:
         described = context.get("main.Destinations.0", {})
         found = next((name for name in _DESTINATIONS if f"{name}DestinationDescription" in described), None)

@@ -189,7 +189,14 @@ _SPECIAL_FIELDS: Final[Mapping[str, Prop]] = {
 def _build_block_props(
     name: str, read: Callable[[ResourceRead], Any], *changeable: str, extra_props: Mapping[str, Prop]
 ) -> dict[str, Prop]:
-    """Declare a configuration block whose listed fields are updatable and the rest create-only."""
+    """Declare a configuration block whose listed fields are updatable and the rest create-only.
+
+    Args:
+        name: The block's property, such as `LustreConfiguration`.
+        read: Reads the whole block.
+        *changeable: The fields that UpdateFileSystem sets.
+        extra_props: Declarations that only this block has, by path within it.
+    """
     props = {
         **{field: _SPECIAL_FIELDS.get(field, Prop(write=_SETTINGS)) for field in changeable},
         **extra_props,

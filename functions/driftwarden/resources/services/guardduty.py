@@ -62,15 +62,19 @@ def _build_collection(name: str, kind: str, key: str, effect: str) -> ChildColle
         identity=key,
         omit=("CreatedAt", "Rank", "UpdatedAt", "Version"),
         declared_by=(
-            DeclaredBy(f"AWS::GuardDuty::{kind}", "DetectorId", lambda record: record.physical_id.split("|")),
+            DeclaredBy(
+                f"AWS::GuardDuty::{kind}",
+                parent="DetectorId",
+                keys=lambda record: record.physical_id.split("|"),
+            ),
         ),
         is_implicit=lambda child, _: _hides_nothing(child),
         created_by=f"Create{kind}",
         effect=effect,
         removal=Removal(
             Write(f"Delete{kind}", {**_DETECTOR, key: f"{{child.{key}}}"}),
-            (build_arn_template("guardduty", f"detector/{{id}}/{kind.lower()}/{{child.{key}}}"),),
-            "GuardDuty reports the matching activity again",
+            resources=(build_arn_template("guardduty", f"detector/{{id}}/{kind.lower()}/{{child.{key}}}"),),
+            warning="GuardDuty reports the matching activity again",
             in_bulk=True,
         ),
     )
@@ -87,7 +91,12 @@ _DATA_SOURCE_FEATURES: Final = {
 
 
 def _use_features_only(model: Model, stored: Properties) -> None:
-    """Send data sources as features, and one runtime monitoring feature. UpdateDetector rejects both."""
+    """Edit the Cloud Control `model` to avoid two combinations that UpdateDetector rejects.
+
+    - `DataSources` with `Features`: each data source that differs from the live model, `stored`, is sent as
+      the equivalent feature.
+    - Both runtime monitoring features: the EKS one is kept if it is enabled or is the only one that changes.
+    """
     features = index_by("Name", model.get("Features"))
     if not features:
         return
@@ -98,15 +107,15 @@ def _use_features_only(model: Model, stored: Properties) -> None:
             status = "ENABLED" if is_enabled else "DISABLED"
             features[name] = {**features.get(name, {}), "Name": name, "Status": status}
 
-    old = "EKS_RUNTIME_MONITORING"
-    new = "RUNTIME_MONITORING"
-    if old in features and new in features:
+    eks_only = "EKS_RUNTIME_MONITORING"
+    general = "RUNTIME_MONITORING"
+    if eks_only in features and general in features:
         before = index_by("Name", stored.get("Features"))
-        changed = {name for name in (old, new) if features[name] != before.get(name)}
-        if changed == {old} or features[old].get("Status") == "ENABLED":
-            del features[new]
+        changed = {name for name in (eks_only, general) if features[name] != before.get(name)}
+        if changed == {eks_only} or features[eks_only].get("Status") == "ENABLED":
+            del features[general]
         else:
-            del features[old]
+            del features[eks_only]
 
     model["Features"] = list(features.values())
     drop_fields(model, "DataSources")

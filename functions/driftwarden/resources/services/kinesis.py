@@ -77,7 +77,7 @@ def _set_shard_count(update: ResourceUpdate) -> None:
     count = update.get("summary.OpenShardCount", None)
     while count != target:
         if not count:
-            count = target
+            count = target  # The current count is not known, so no steps can be planned.
         elif target > count:
             count = min(target, count * 2)
         else:
@@ -171,7 +171,7 @@ _STREAM_CHILDREN = (
         "ResourcePolicy",
         Call("GetResourcePolicy", {"ResourceARN": _STREAM_ARN}),
         field="Policy",
-        declared_by=(DeclaredBy("AWS::Kinesis::ResourcePolicy", "ResourceArn"),),
+        declared_by=(DeclaredBy("AWS::Kinesis::ResourcePolicy", parent="ResourceArn"),),
         created_by="PutResourcePolicy",
         delete=Write("DeleteResourcePolicy", {"ResourceARN": _STREAM_ARN}),
         arn=_STREAM_ARN,

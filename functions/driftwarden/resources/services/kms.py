@@ -44,9 +44,10 @@ def _is_rotation_enabled(status: dict[str, Any]) -> Any:
 
 
 def _get_initial_policy(live: Mapping[str, Any]) -> Any:
-    """Return UNKNOWN if the key policy may be the default, which names no principal but the account.
+    """Return the policy to assume if none is declared: UNKNOWN accepts the live one, and ABSENT does not.
 
-    Source: KMS Developer Guide, "Default key policy".
+    The live policy may be the default if it names no principal but an account (KMS Developer Guide, "Default
+    key policy").
     """
     statements = get_value(live, ("KeyPolicy", "Statement"))
     principals = [get_value(item, ("Principal",)) for item in list_or_empty(statements) or [statements]]
@@ -95,7 +96,8 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
     grants"). A retiring principal proves nothing, because the caller can name any.
     """
     grantee: str = grant.get("GranteePrincipal") or grant.get("GranteeServicePrincipal", "")
-    if ":" not in grantee:
+    is_plain_name = ":" not in grantee
+    if is_plain_name:
         return grantee == "AWS Internal" or grantee.endswith(
             (".amazonaws.com", ".amazonaws.com.cn", ".aws.internal")
         )
@@ -107,6 +109,7 @@ def _is_service_grant(grant: Child, read: ChildRead) -> bool:
     }
     has_service_context = any(key.startswith("aws:") for key in context)
     if read.account not in grantee.split(":"):
+        # A deleted role's session shows no account. Any other grantee here is outside this account.
         return has_service_context and bool(_DELETED_ROLE_SESSION.fullmatch(grantee))
 
     is_service_role = any(
@@ -127,8 +130,8 @@ _KEY_CHILDREN = (
         effect="An added grant lets another principal use the key",
         removal=Removal(
             Write("RevokeGrant", {"KeyId": "{name}", "GrantId": "{child.GrantId}"}),
-            (_KEY_ARN,),
-            "the grantee can no longer use the key",
+            resources=(_KEY_ARN,),
+            warning="the grantee can no longer use the key",
             in_bulk=True,
         ),
     ),
@@ -144,8 +147,8 @@ _KEY_CHILDREN = (
         effect="Callers and policies that name the added alias now use this key",
         removal=Removal(
             Write("DeleteAlias", {"AliasName": "{child.AliasName}"}),
-            (_KEY_ARN, "{child.AliasArn}"),
-            "requests that name the alias fail",
+            resources=(_KEY_ARN, "{child.AliasArn}"),
+            warning="requests that name the alias fail",
         ),
     ),
 )
@@ -232,7 +235,7 @@ ALIAS = ResourceType(
             paginate=True,
         ),
     ),
-    batches=(BatchRead("ListAliases", {}, "Aliases", "AliasName", paginate=True),),
+    batches=(BatchRead("ListAliases", {}, items_path="Aliases", item_name="AliasName", paginate=True),),
     properties={
         "AliasName": Prop(),
         "TargetKeyId": Prop(

@@ -115,8 +115,8 @@ _LOG_GROUP_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::Logs::SubscriptionFilter",
-                "LogGroupName",
-                _get_filter_names,
+                parent="LogGroupName",
+                keys=_get_filter_names,
                 values=pair_fields(DestinationArn="destinationArn"),
             ),
         ),
@@ -124,8 +124,8 @@ _LOG_GROUP_CHILDREN = (
         effect="An added filter forwards log events",
         removal=Removal(
             Write("DeleteSubscriptionFilter", _FILTER),
-            _LOG_GROUP_ARNS,
-            "the destination stops receiving log events",
+            resources=_LOG_GROUP_ARNS,
+            warning="the destination stops receiving log events",
         ),
     ),
     ChildCollection(
@@ -136,14 +136,14 @@ _LOG_GROUP_CHILDREN = (
         account_listing=AccountListing("logGroupName", lambda item: item["logGroupName"]),
         identity="filterName",
         omit=("creationTime",),
-        declared_by=(DeclaredBy("AWS::Logs::MetricFilter", "LogGroupName", _get_filter_names),),
+        declared_by=(DeclaredBy("AWS::Logs::MetricFilter", parent="LogGroupName", keys=_get_filter_names),),
         created_by="PutMetricFilter",
         level=SeverityLevel.LOW,
         effect="An added filter publishes a metric",
         removal=Removal(
             Write("DeleteMetricFilter", _FILTER),
-            _LOG_GROUP_ARNS,
-            "alarms on the metric stop receiving data",
+            resources=_LOG_GROUP_ARNS,
+            warning="alarms on the metric stop receiving data",
             in_bulk=True,
         ),
     ),
@@ -200,8 +200,8 @@ LOG_GROUP = ParentType(
         BatchRead(
             "DescribeLogGroups",
             {"logGroupIdentifiers": RESOURCE_NAMES},
-            "logGroups",
-            "logGroupName",
+            items_path="logGroups",
+            item_name="logGroupName",
             max_names=50,
             paginate=True,
         ),

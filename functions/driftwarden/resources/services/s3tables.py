@@ -152,7 +152,11 @@ def _build_table_request(context: ResourceRead) -> Any:
 
 
 def _add_table_identity(response: Any, context: ResourceRead) -> Any:
-    """Add the bucket, namespace and name, taken from the physical id where it contains them."""
+    """Add the bucket, namespace and name, taken from the physical id where it contains them.
+
+    The id is a table's ARN, or `bucket ARN|namespace|name`. Later calls and properties use the added fields:
+    `bucket` is the bucket's ARN, and `in` is the namespace as text, where the API's `namespace` is a list.
+    """
     if not _is_arn(context):
         bucket, namespace, name = context.parts[:_TABLE_PARTS]
         return {"name": name, **response, "bucket": bucket, "in": namespace}
@@ -162,6 +166,7 @@ def _add_table_identity(response: Any, context: ResourceRead) -> Any:
 
 
 def _build_table_setting_call(setting: str, result_key: str, result_path: str, *names: str) -> Call:
+    """Declare a call that runs only if one of the properties `names` has an expected value."""
     return Call(
         f"GetTable{setting}",
         {"tableBucketARN": "{main.bucket}", "namespace": "{main.in}", "name": "{main.name}"},

@@ -59,9 +59,9 @@ _SECRET_CHILDREN = (
         Call("GetResourcePolicy", {"SecretId": "{id}"}),
         field="ResourcePolicy",
         declared_by=(
-            DeclaredBy("AWS::SecretsManager::ResourcePolicy", "SecretId"),
+            DeclaredBy("AWS::SecretsManager::ResourcePolicy", parent="SecretId"),
             DeclaredBy(
-                "AWS::MSK::BatchScramSecret", "SecretArnList", creates=_is_msk_policy, is_implied=True
+                "AWS::MSK::BatchScramSecret", parent="SecretArnList", creates=_is_msk_policy, is_implied=True
             ),
         ),
         created_by="PutResourcePolicy",

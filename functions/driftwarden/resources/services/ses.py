@@ -56,8 +56,8 @@ _POLICIES = ChildCollection(
     effect="An added policy changes who can send email as this identity",
     removal=Removal(
         Write("DeleteEmailIdentityPolicy", {"EmailIdentity": "{id}", "PolicyName": "{child.PolicyName}"}),
-        (build_arn_template("ses", "identity/{id}"),),
-        "the policy's grants and denials no longer apply",
+        resources=(build_arn_template("ses", "identity/{id}"),),
+        warning="the policy's grants and denials no longer apply",
         in_bulk=True,
     ),
 )

@@ -54,12 +54,14 @@ def _build_fifo_prop(name: str, unset: str) -> Prop:
 
 
 def _get_initial_managed_encryption(live: Properties) -> Any:
+    """New queues use SQS managed encryption. With a KMS key or no live values, UNKNOWN accepts any value."""
     if not live or live.get("KmsMasterKeyId"):
         return UNKNOWN
     return True
 
 
 _ATTRIBUTES = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
+# The two FIFO settings depend on each other, so style `whole` sends both if either drifted.
 _FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whole", request_path="Attributes")
 _TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map)
 
@@ -74,8 +76,8 @@ _QUEUE_CHILDREN = (
         ),
         field="Policy",
         declared_by=(
-            DeclaredBy("AWS::SQS::QueuePolicy", "Queues"),
-            DeclaredBy("AWS::SQS::QueueInlinePolicy", "Queue"),
+            DeclaredBy("AWS::SQS::QueuePolicy", parent="Queues"),
+            DeclaredBy("AWS::SQS::QueueInlinePolicy", parent="Queue"),
         ),
         created_by="SetQueueAttributes",
         delete=Write("SetQueueAttributes", {"QueueUrl": "{id}", "Attributes": {"Policy": ""}}),
@@ -214,6 +216,11 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
 
 
 def _set_policy(update: ResourceUpdate) -> None:
+    """Write the document to each queue.
+
+    A revert uses the queues that were read. A deleted policy has none, so it is put back on the declared
+    `Queues`, or on the one `Queue` of a QueueInlinePolicy.
+    """
     policy = json_document.write(update.desired["PolicyDocument"])
     for url in update.live.get("Queues") or update.desired.get("Queues") or [update.desired["Queue"]]:
         if is_skipped_target(update, "queue", url):

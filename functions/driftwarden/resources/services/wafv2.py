@@ -174,7 +174,11 @@ def _build_web_acl_arn(acl: DeployedResource) -> str:
 
 
 def _choose_search_strings(model: Model, stored: Properties) -> None:
-    """Keep one of the two forms in which AWS returns a search string. Only Base64 preserves binary data."""
+    """Keep one of the two forms in which AWS returns a search string. Only Base64 preserves binary data.
+
+    `model` is the resource to write, and `stored` is what Cloud Control returned. Base64 is kept, unless it
+    is still a live value while the text differs from it, which means that the revert changed only the text.
+    """
     returned = [match.get("SearchStringBase64") for match in find_objects(stored, "ByteMatchStatement")]
     for match in find_objects(model, "ByteMatchStatement"):
         text = match.get("SearchString")

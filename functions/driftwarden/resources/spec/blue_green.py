@@ -56,7 +56,13 @@ def find_target_group_pairs(stack: SiblingLookup) -> Iterator[TargetGroupPair]:
 
 
 def resolve_forward_action(value: ControlledValue) -> Any:
-    """Return the expected listener action, updated with any blue/green shift between its target groups."""
+    """Return the expected listener action, updated with any blue/green shift between its target groups.
+
+    For example, the template forwards to blue, and the live action gives blue 0 and green 100. If a stack
+    declares the two as a pair for this listener, the live targets are expected. All other fields, including
+    an expected stickiness, keep their expected values. An action that sends no traffic at all is never a
+    shift.
+    """
     before = _list_targets(value.expected)
     after = _list_targets(value.actual)
     if not before or all(str(get_path(target, "Weight")) == "0" for target in after):

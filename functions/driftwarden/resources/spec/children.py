@@ -2,6 +2,11 @@
 
 For example, a KMS key is a parent, and its aliases are one collection of children. An alias that no stack
 declares is an addition, which a scan reports and a revert can remove.
+
+Two kinds of children are not additions, although no resource declares them:
+    implicit: It needs no check here, like a route table's local route. It is not reported.
+    implied: A declared resource causes it without describing it, like the access entry of an EKS node group.
+        It is reported as a gap, which means "not compared".
 """
 
 from __future__ import annotations
@@ -222,7 +227,11 @@ class ParentType(ResourceType):
 
 
 def parse_resource_name(reference: str) -> str:
-    """Return the name or id in an ARN, a queue URL, a hosted zone path or a qualified function name."""
+    """Return the name or id in an ARN, a queue URL, a hosted zone path or a qualified function name.
+
+    For example, `arn:aws:lambda:us-east-1:123456789012:function:orders:live` gives `orders`. A composite id
+    such as `a|b` is kept whole.
+    """
     if reference.startswith(("http://", "https://", "/hostedzone/")):
         return reference.rpartition("/")[2]
     if reference.startswith("arn:"):
@@ -301,5 +310,7 @@ def build_policy_collection(
         is_implicit=is_implicit,
         created_by=created_by,
         effect="An added resource policy changes who has access",
-        removal=Removal(delete, (arn,), "the policy's grants and denials no longer apply", in_bulk=True),
+        removal=Removal(
+            delete, resources=(arn,), warning="the policy's grants and denials no longer apply", in_bulk=True
+        ),
     )

@@ -2,6 +2,9 @@
 
 Such a change is not drift. For example, RDS upgrades `EngineVersion` from 16.3 to 16.4 while
 `AutoMinorVersionUpgrade` is on. The property's `controlled_by` rule then returns 16.4 as the expected value.
+
+The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. The baseline is
+the capture if there is one, and otherwise the template.
 """
 
 from __future__ import annotations
@@ -113,6 +116,8 @@ def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
     # Extended Support releases append a date to the last minor version, as in 11.22-rds.20240418.
     before = re.sub("-rds(?=[.])", "", str(before), flags=re.IGNORECASE)
     after = re.sub("-rds(?=[.])", "", str(after), flags=re.IGNORECASE)
+    # A version such as 16.4 is recognized without the engine's name. MariaDB's 10.11 looks the same but is a
+    # major version, so it is excluded below.
     has_short_major = re.search("postgres|oracle|redis|valkey", str(engine).lower()) or re.fullmatch(
         r"\d\d\.\d+", str(after)
     )

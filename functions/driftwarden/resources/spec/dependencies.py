@@ -65,6 +65,7 @@ def only_with(
 ) -> Dependency:
     """Declare fields that exist only while `field` has one of `values`, or any value if none are given."""
     name = field.rpartition(".")[2]
+    # `number.write` turns any scalar into text, so that True equals "true".
     allowed = [number.write(item) for item in values]
 
     def has_conflict(properties: Properties) -> bool:

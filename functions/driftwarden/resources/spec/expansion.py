@@ -1,6 +1,8 @@
 """Declarations for properties that define other values indirectly, such as an OpenAPI definition.
 
 A scan replaces them with the values that they define before it compares (see `scan/resource/expansion.py`).
+
+For example, the `Body` of a REST API becomes its `Name` (a target) and its `DefinedMethods` (children).
 """
 
 from __future__ import annotations

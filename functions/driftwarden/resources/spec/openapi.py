@@ -1,13 +1,20 @@
-"""Derives what API Gateway creates from the OpenAPI definition of a REST or HTTP API.
+"""Reads the OpenAPI definition of a REST or HTTP API, to derive what API Gateway creates from it.
+
+Terms:
+    operation: One HTTP method of one path. It becomes a method of a REST API or a route of an HTTP API.
+    scheme: A named security scheme. It defines an authorizer, IAM authorization or an API key.
+    extension: A field whose name starts with `x-amazon-apigateway-`.
+    unknown value: A marker string in place of a part that cannot be determined. A scan reports that part as
+        not compared. `get_or_unknown` turns a ValueUnavailable error into such a marker.
+    hidden: Unknown, or masked as a secret.
 
 Sources: API Gateway Developer Guide, "OpenAPI extensions", and the responses that LocalStack's
-`test_apigateway_import` recorded from AWS. Definitions and responses pass through the same `convert_*`
-functions, which take a definition's field names.
+`test_apigateway_import` recorded from AWS.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -15,8 +22,18 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value
-from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
+from driftwarden.core.unknown_values import format_unknown, is_hidden
 from driftwarden.resources.spec.expansion import ExpansionInput
+from driftwarden.resources.spec.openapi_fields import (
+    LAMBDA_AUTHORIZER_TYPES,
+    as_list,
+    as_map,
+    as_text,
+    convert_authorization,
+    convert_authorizer,
+    get_or_unknown,
+    is_set,
+)
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import get_path
 
@@ -25,33 +42,12 @@ REIMPORT: Final = (
     "the OpenAPI definition sets it, and a deploy imports that only if it changed; restore it by hand, "
     "or change the definition (for example `info.version`) and deploy"
 )
+"""The advice for drift in a part that the definition creates."""
 
 _OPERATIONS: Final = {
     **{name: name.upper() for name in ("delete", "get", "head", "options", "patch", "post", "put")},
     f"{EXTENSION}any-method": "ANY",
 }
-_AUTHORIZATION_TYPES: Final = {"TOKEN": "CUSTOM", "REQUEST": "CUSTOM"}
-_ENUM_FIELDS: Final = (
-    "connectionType",
-    "contentHandling",
-    "httpMethod",
-    "passthroughBehavior",
-    "responseTransferMode",
-    "type",
-)
-_VERSION_FIELDS: Final = ("authorizerPayloadFormatVersion", "payloadFormatVersion")
-_AUTHORIZER_FIELDS: Final = (
-    "authorizerCredentials",
-    "authorizerPayloadFormatVersion",
-    "authorizerResultTtlInSeconds",
-    "authorizerUri",
-    "enableSimpleResponses",
-    "identitySource",
-    "identityValidationExpression",
-    "providerARNs",
-    "type",
-)
-_TTL: Final = "AuthorizerResultTtlInSeconds"
 _TOP_LEVEL_SECURITY: Final = format_unknown("API Gateway may ignore or apply the top-level security")
 _MAX_SHARED_CHARACTERS: Final = 4_000_000
 """Limits the parts that operations share, through which a small document can define a huge API."""
@@ -82,6 +78,7 @@ class OpenApiDefinition:
         }
 
     def _substitute_variables(self, value: Any) -> Any:
+        """Replace variables such as `${AWS::Region}`, drop null fields, and make functions unknown."""
         if isinstance(value, Mapping):
             if is_hidden(list(value)):
                 raise ValueUnavailable("a key of the definition is a reference or an unknown value")
@@ -97,17 +94,22 @@ class OpenApiDefinition:
         return value
 
     def resolve(self, value: Any) -> Properties:
-        """Return an object, following a `$ref` within the document."""
+        """Return an object, following a `$ref` within the document.
+
+        An example is `{"$ref": "#/components/x"}`. A reference to another file, to a missing part or to a
+        second reference raises ValueUnavailable.
+        """
         fields = as_map(value)
         if "$ref" not in fields:
             return fields
         document, *steps = str(fields["$ref"]).split("/")
+        # A JSON pointer writes "/" as "~1" and "~" as "~0".
         target = get_value(self.root, tuple(step.replace("~1", "/").replace("~0", "~") for step in steps))
-        if document != "#" or target is ABSENT or "$ref" in as_map(self._count_shared(target)):
+        if document != "#" or target is ABSENT or "$ref" in as_map(self._count_toward_size_limit(target)):
             raise ValueUnavailable("the definition has a reference that a scan cannot follow")
         return as_map(target)
 
-    def _count_shared(self, value: Any) -> Any:
+    def _count_toward_size_limit(self, value: Any) -> Any:
         """Count one use of a shared part against `_MAX_SHARED_CHARACTERS`, and return the part."""
         if self._remaining_characters > 0:
             self._remaining_characters -= len(repr(value))
@@ -116,7 +118,10 @@ class OpenApiDefinition:
         return value
 
     def iter_operations(self, base_mode: Any) -> Iterator[tuple[str, str, Any]]:
-        """Yield (HTTP method, path, operation). A path without operations has the method ""."""
+        """Yield (HTTP method, path, operation). A path without operations has the method "".
+
+        `base_mode` is the import's base path option: "ignore", "prepend" or "split".
+        """
         base = self._get_base_path(base_mode)
         for name, value in as_map(self.root.get("paths")).items():
             path = "/" + "/".join(filter(None, f"{base}/{name}".split("/")))
@@ -126,7 +131,7 @@ class OpenApiDefinition:
                 item = dict.fromkeys(_OPERATIONS, item)
             operations = {_OPERATIONS[key.lower()]: item[key] for key in item if key.lower() in _OPERATIONS}
             if name.startswith("x-"):
-                continue
+                continue  # An OpenAPI extension, not a path.
 
             if not operations:
                 yield "", path, {}
@@ -134,7 +139,11 @@ class OpenApiDefinition:
                 yield method, path, operation
 
     def _get_base_path(self, mode: Any) -> str:
-        """Source: API Gateway Developer Guide, "Set the OpenAPI basePath property"."""
+        """Return the prefix that the import adds to every path.
+
+        For the base path `/a/b`, "ignore" gives no prefix, "prepend" gives `a/b`, and "split" gives `b` (API
+        Gateway Developer Guide, "Set the OpenAPI basePath property").
+        """
         if mode == "ignore":
             return ""
 
@@ -160,6 +169,7 @@ class OpenApiDefinition:
         return {name: authorizer for name, authorizer in found.items() if authorizer}
 
     def _convert_scheme(self, value: Any) -> Properties:
+        """Return the authorizer that a scheme defines, or `{}` if it defines none."""
         scheme = self.resolve(value)
         fields = dict(as_map(scheme.get(f"{EXTENSION}authorizer")))
         if str(fields.get("type")).lower() in ("token", "cognito_user_pools"):
@@ -171,20 +181,28 @@ class OpenApiDefinition:
     def get_authorization(self, operation: Properties) -> dict[str, Any]:
         """Return an operation's `AuthorizationType`, `ApiKeyRequired`, and authorizer with its scopes.
 
-        The Developer Guide ("Important notes") says that an import ignores the top-level security, but
-        recorded imports apply some of it. The fields that it would set are therefore unknown.
+        Each field comes from the first of these that sets it:
+
+        1. The operation's `security`.
+        2. The operation's `auth` extension, which sets only the type.
+        3. The top-level `security`, unless step 1 set the type. Its fields get unknown values: the Developer
+           Guide ("Important notes") says that an import ignores it, but recorded imports apply some of it.
+        4. The defaults: no authorization and no API key.
         """
         result = self._convert_security(operation.get("security"))
         inherited = []
         if "AuthorizationType" not in result:
-            inherited = self._count_shared(self.root.get("security"))
+            inherited = self._count_toward_size_limit(self.root.get("security"))
         if kind := as_map(operation.get(f"{EXTENSION}auth")).get("type"):
             result.setdefault("AuthorizationType", as_text(kind).upper())
         unknown = dict.fromkeys(self._convert_security(inherited), _TOP_LEVEL_SECURITY)
         return {"AuthorizationType": "NONE", "ApiKeyRequired": False} | unknown | result
 
     def _convert_security(self, requirements: Any) -> dict[str, Any]:
-        """A name without a scheme, such as SAM's `NONE`, has no effect. The first authorizer is used."""
+        """Return the fields that a `security` list, `[{scheme name: scopes}]`, sets.
+
+        A name without a scheme, such as SAM's `NONE`, has no effect. The first authorizer is used.
+        """
         result: dict[str, Any] = {}
         for requirement in as_list(requirements):
             for name, scopes in as_map(requirement).items():
@@ -215,138 +233,30 @@ class OpenApiDefinition:
         return {}
 
     def finish(self, **defined: Any) -> dict[str, Any]:
-        """Report the skipped parts, and return the values that are set and that the template omits."""
+        """Report the skipped parts as not compared, and return the properties that the definition adds.
+
+        `defined` has the definition's values by property name. Empty values are dropped, and so are
+        properties that the template declares itself.
+        """
         if self.skipped:
             names = shorten(", ".join(sorted(self.skipped)), _MAX_REASON_LENGTH)
             self._source.add_gap((self._source.source,), f"these parts are not compared: {names}")
         declared = self._source.record.properties
-        return {name: value for name, value in defined.items() if _is_set(value) and name not in declared}
+        return {name: value for name, value in defined.items() if is_set(value) and name not in declared}
 
 
 def _convert_scheme_authorization(scheme: Properties, name: str, scopes: Any) -> dict[str, Any]:
     """Return the fields that a scheme with an authorizer or with IAM sets. Other schemes give `{}`."""
     if authorizer := as_map(scheme.get(f"{EXTENSION}authorizer")):
         kind = as_text(authorizer.get("type")).upper()
-        return convert_authorization(_AUTHORIZATION_TYPES.get(kind, kind), name, scopes)
+        return convert_authorization(LAMBDA_AUTHORIZER_TYPES.get(kind, kind), name, scopes)
     if as_text(scheme.get(f"{EXTENSION}authtype", "")).lower() == "awssigv4":
         return {"AuthorizationType": "AWS_IAM"}
     return {}
 
 
 def _convert_api_key_scheme(scheme: Properties) -> bool | str:
+    """Return `ApiKeyRequired`: True for the standard header, otherwise an unknown value."""
     if as_text(scheme.get("name")).lower() == "x-api-key":
         return True
     return format_unknown("the API key has another header")
-
-
-class _UnknownPartError(ValueUnavailable):
-    """The template gives a part of the definition an unknown value, which is the message."""
-
-
-def _build_error(value: Any) -> ValueUnavailable:
-    if isinstance(value, str) and has_unknown(value):
-        return _UnknownPartError(value)
-    return ValueUnavailable("a part of the definition is masked or has an unexpected form")
-
-
-def as_map(value: Any) -> Properties:
-    """Return an object, which is empty if it is missing. Raises ValueUnavailable for other values."""
-    if value is None or isinstance(value, Mapping):
-        return value or {}
-    raise _build_error(value)
-
-
-def as_list(value: Any) -> list[Any]:
-    """Return a list, which is empty if it is missing. Raises ValueUnavailable for other values."""
-    if value is None or isinstance(value, list):
-        return value or []
-    raise _build_error(value)
-
-
-def as_text(value: Any) -> str:
-    """Return a known scalar as text. Raises ValueUnavailable for other values."""
-    if isinstance(value, str | int | float) and not is_hidden(value):
-        return str(value)
-    raise _build_error(value)
-
-
-def get_or_unknown(convert: Callable[..., Any], *arguments: Any) -> Any:
-    """Return the result of a conversion, or an unknown value if it fails, so that the rest is compared."""
-    try:
-        return convert(*arguments)
-    except ValueUnavailable as error:
-        if isinstance(error, _UnknownPartError):
-            return str(error)
-        return format_unknown(str(error))
-
-
-def _is_set(value: Any) -> bool:
-    return value not in (None, ABSENT, "", [], {})
-
-
-def select_fields(fields: Properties, *names: str) -> dict[str, Any]:
-    """Return the named fields that are set, capitalized like properties, with enums in upper case."""
-    selected = {}
-    for name in names:
-        value: Any = fields.get(name)
-        if isinstance(value, Mapping):
-            value = {key: item for key, item in value.items() if _is_set(item)}
-        elif name in _ENUM_FIELDS and isinstance(value, str) and not is_hidden(value):
-            value = value.upper()
-        elif name in _VERSION_FIELDS and str(value) in ("1", "2", "1.0", "2.0"):
-            value = f"{float(value):.1f}"
-        if _is_set(value):
-            selected[name[0].upper() + name[1:]] = value
-    return selected
-
-
-def convert_authorization(kind: str, authorizer: Any, scopes: Any) -> dict[str, Any]:
-    """Return the fields that apply to an authorization type. AWS can return stale values for the others."""
-    fields: dict[str, Any] = {"authorizationType": kind}
-    if kind not in ("NONE", "AWS_IAM"):
-        fields["authorizer"] = authorizer
-    if kind in ("COGNITO_USER_POOLS", "JWT"):
-        fields["authorizationScopes"] = scopes
-    return select_fields(fields, *fields)
-
-
-def convert_authorizer(fields: Properties) -> dict[str, Any]:
-    """Return an authorizer's compared fields. `IdentitySource` is always a list."""
-    result = select_fields(fields, *_AUTHORIZER_FIELDS)
-    sources = result.get("IdentitySource")
-    if isinstance(sources, str) and not (has_unknown(sources) or sources == "***"):
-        result["IdentitySource"] = [source.strip() for source in sources.split(",")]
-    if result.get("Type") == "JWT":
-        result["JwtConfiguration"] = {
-            "Issuer": format_unknown("API Gateway discovers the issuer"),
-            **select_fields(as_map(fields.get("jwtConfiguration")), "audience", "issuer"),
-        }
-    if result.get("Type") not in _AUTHORIZATION_TYPES:  # Only Lambda authorizers have these settings.
-        return {name: value for name, value in result.items() if name not in (_TTL, "EnableSimpleResponses")}
-    if "AuthorizerPayloadFormatVersion" not in result:
-        return result
-    return {"EnableSimpleResponses": False} | result
-
-
-def select_authorizers(live: Iterable[Properties], expected: Properties, default_ttl: int) -> dict[str, Any]:
-    """Return the expected ones of the live authorizers, given in the format of a definition, by name.
-
-    API Gateway may omit or fill in a cache time that was not set, so 0 and 300 are not undeclared values.
-    """
-    found = {item["name"]: convert_authorizer(item) for item in live if item.get("name") in expected}
-    for name, authorizer in found.items():
-        if get_value(expected, (name, _TTL)) is not ABSENT:
-            authorizer.setdefault(_TTL, default_ttl)
-        elif authorizer.get(_TTL) in (0, 300):
-            del authorizer[_TTL]
-    return found
-
-
-def convert_integration(fields: Properties, defaults: Properties) -> dict[str, Any]:
-    """Return an integration's compared fields, which are the keys of `defaults`."""
-    result = select_fields(defaults, *defaults) | select_fields(fields, *defaults)
-    if result.get("Type") == "MOCK" or "IntegrationSubtype" in result:
-        return {name: value for name, value in result.items() if name not in ("HttpMethod", "Uri")}
-    if result.get("Type") != "AWS_PROXY":
-        return result
-    return {"HttpMethod": "POST"} | result

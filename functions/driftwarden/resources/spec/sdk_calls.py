@@ -63,6 +63,7 @@ def list_sdk_calls(stack: SiblingLookup) -> Iterator[SdkCall]:
 
 
 def _calls_other_account(record: ResourceState, call: Mapping[str, Any]) -> bool:
+    """Return whether the call assumes a role in another account than that of the resource's handler."""
     arns = f"{record.properties.get('ServiceToken')} {call.get('assumedRoleArn')}"
     return len(set(re.findall(r":(\d{12}):", arns))) > 1
 

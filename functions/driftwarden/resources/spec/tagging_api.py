@@ -40,8 +40,8 @@ def build_tag_batch(operation: str, arn: Any, field: str = "Tags") -> BatchRead:
     return BatchRead(
         "GetResources",
         {"ResourceARNList": RESOURCE_NAMES},
-        "ResourceTagMappingList",
-        "ResourceARN",
+        items_path="ResourceTagMappingList",
+        item_name="ResourceARN",
         name=arn,
         max_names=100,
         response_builders={operation: lambda item, _: {field: item["Tags"]}},

@@ -12,6 +12,9 @@ call, unless the first segment is one of:
 
 In `params`, a path in braces is a placeholder: `"{id}"`. A string that is exactly one placeholder keeps the
 value's type; otherwise the value is interpolated. Writes can refer to the responses of the preceding read.
+
+The capture is what cdkd read from AWS after a deploy. The baseline holds the expected values: the capture, or
+else the template. A gap is a value that a scan reports as not compared.
 """
 
 from __future__ import annotations

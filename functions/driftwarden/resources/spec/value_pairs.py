@@ -66,6 +66,9 @@ def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, 
     """`DeclaredBy.values` for a resource from which the service builds one policy statement.
 
     The service chooses the form of the principal and the condition operators, so only values are compared.
+
+    Each declared condition value must appear somewhere in the live conditions. It is paired with itself if it
+    does, and otherwise with None, which is a difference.
     """
     declared = properties.get("Statement", properties)
     for name in ("Action", "Principal"):
@@ -90,6 +93,7 @@ def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, 
 
 
 def _list_grant_values(value: Any) -> list[str]:
+    """Return the sorted strings in a value, with an account's root ARN reduced to the account id."""
     if isinstance(value, int):
         value = str(value)  # An unquoted account id in YAML.
     return sorted({re.sub(r"^arn:[^:]+:iam::(\d+):root$", r"\1", text) for text in iter_strings(value)})

@@ -1,4 +1,8 @@
-"""Revert warnings and the predicates that trigger them."""
+"""Revert warnings and the predicates that trigger them.
+
+Each predicate takes the value that a revert would write (`desired`) and the current one (`live`). A finding
+is selected if the operator names it, instead of reverting everything.
+"""
 
 from __future__ import annotations
 

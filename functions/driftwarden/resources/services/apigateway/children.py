@@ -83,9 +83,9 @@ REST_API_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::ApiGateway::Method",
-                "RestApiId",
-                join_properties("ResourceId", "HttpMethod"),
-                lambda method: f"{method['resourceId']}:{method['httpMethod']}",
+                parent="RestApiId",
+                keys=join_properties("ResourceId", "HttpMethod"),
+                child_key=lambda method: f"{method['resourceId']}:{method['httpMethod']}",
                 values=pair_fields(AuthorizationType="authorizationType", AuthorizerId="authorizerId"),
             ),
         ),
@@ -98,8 +98,8 @@ REST_API_CHILDREN = (
                 "DeleteMethod",
                 {**_API, "resourceId": "{child.resourceId}", "httpMethod": "{child.httpMethod}"},
             ),
-            (_ARN + "/resources/{child.resourceId}/methods/{child.httpMethod}",),
-            "deployed stages keep serving the method until the API is deployed again",
+            resources=(_ARN + "/resources/{child.resourceId}/methods/{child.httpMethod}",),
+            warning="deployed stages keep serving the method until the API is deployed again",
         ),
     ),
     ChildCollection(
@@ -107,15 +107,17 @@ REST_API_CHILDREN = (
         calls=(LIST_RESOURCES,),
         identity="path",
         omit=("resourceMethods",),
-        declared_by=(DeclaredBy("AWS::ApiGateway::Resource", "RestApiId", _get_id_parts, "id"),),
+        declared_by=(
+            DeclaredBy("AWS::ApiGateway::Resource", parent="RestApiId", keys=_get_id_parts, child_key="id"),
+        ),
         is_implicit=_is_implicit_resource,
         created_by="CreateResource",
         level=SeverityLevel.LOW,
         effect="The API has an added path",
         removal=Removal(
             Write("DeleteResource", {**_API, "resourceId": "{child.id}"}),
-            (_ARN + "/resources/{child.id}",),
-            "the path is missing from the next deployment",
+            resources=(_ARN + "/resources/{child.id}",),
+            warning="the path is missing from the next deployment",
             has_dependents=_has_methods_or_subresources,
         ),
     ),
@@ -136,8 +138,10 @@ REST_API_CHILDREN = (
                 # Several APIs of the stack can share the usage plan.
                 already_applied_codes=("NotFoundException",),
             ),
-            ("arn:{partition}:apigateway:{region}::/usageplans/{child.usagePlanId}/keys/{child.id}",),
-            "the key is kept, but loses access to every API in the usage plan",
+            resources=(
+                "arn:{partition}:apigateway:{region}::/usageplans/{child.usagePlanId}/keys/{child.id}",
+            ),
+            warning="the key is kept, but loses access to every API in the usage plan",
             in_bulk=True,
         ),
     ),
@@ -147,16 +151,16 @@ REST_API_CHILDREN = (
         identity="stageName",
         omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus"),
         declared_by=(
-            DeclaredBy("AWS::ApiGateway::Stage", "RestApiId"),
-            DeclaredBy("AWS::ApiGateway::Stage", "RestApiId", "StageName"),
-            DeclaredBy("AWS::ApiGateway::Deployment", "RestApiId", "StageName"),
+            DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId"),
+            DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId", keys="StageName"),
+            DeclaredBy("AWS::ApiGateway::Deployment", parent="RestApiId", keys="StageName"),
         ),
         created_by="CreateStage",
         effect="An added stage serves the API with its own logging, throttling and firewall settings",
         removal=Removal(
             Write("DeleteStage", {**_API, "stageName": "{child.stageName}"}),
-            (_ARN + "/stages/{child.stageName}",),
-            "requests to the stage fail",
+            resources=(_ARN + "/stages/{child.stageName}",),
+            warning="requests to the stage fail",
         ),
     ),
     ChildCollection(
@@ -166,8 +170,8 @@ REST_API_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::ApiGateway::Authorizer",
-                "RestApiId",
-                _get_id_parts,
+                parent="RestApiId",
+                keys=_get_id_parts,
                 values=pair_fields(AuthorizerUri="authorizerUri"),
             ),
         ),
@@ -176,8 +180,8 @@ REST_API_CHILDREN = (
         effect="An added authorizer can admit other callers",
         removal=Removal(
             Write("DeleteAuthorizer", {**_API, "authorizerId": "{child.id}"}),
-            (_ARN + "/authorizers/{child.id}",),
-            "methods can no longer use the authorizer",
+            resources=(_ARN + "/authorizers/{child.id}",),
+            warning="methods can no longer use the authorizer",
         ),
     ),
 )

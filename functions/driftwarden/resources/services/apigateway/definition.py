@@ -1,4 +1,9 @@
-"""The methods, authorizers and settings that the OpenAPI definition of a REST API creates."""
+"""The methods, authorizers and settings that the OpenAPI definition of a REST API creates.
+
+The `_expand*` functions derive the expected values from the definition, and the `_read*` functions return the
+live ones in the same shape. Methods are compared under the synthetic property `DefinedMethods`, with keys
+such as `GET:/pets`. Parts that are unknown, `skipped` or passed to `add_gap` are reported as not compared.
+"""
 
 from __future__ import annotations
 
@@ -9,10 +14,8 @@ from driftwarden.core.model import Properties
 from driftwarden.resources.services.apigateway.children import LIST_AUTHORIZERS, LIST_RESOURCES
 from driftwarden.resources.spec.children import ChildRead
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import (
-    EXTENSION,
-    REIMPORT,
-    OpenApiDefinition,
+from driftwarden.resources.spec.openapi import EXTENSION, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
     as_text,
@@ -87,7 +90,11 @@ def _expand_method(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
 
 
 def _get_base_mode(properties: Properties) -> Any:
-    """Only `basepath` is documented (ImportRestApi reference), so another spelling has an unknown effect."""
+    """Return how the import treats the base path: "ignore", "prepend", "split" or `_UNKNOWN_BASE_MODE`.
+
+    Only the parameter `basepath` is documented (ImportRestApi reference), so another spelling has an unknown
+    effect.
+    """
     parameters = as_map(properties.get("Parameters"))
     if "basepath" in parameters:
         return parameters["basepath"]
@@ -121,6 +128,11 @@ def _get_api_key_source(definition: OpenApiDefinition) -> Any:
 
 
 def _expand(source: ExpansionInput) -> Properties:
+    """Return the properties that the definition sets.
+
+    A property in the template takes precedence, except that `BinaryMediaTypes` and `EndpointConfiguration`
+    combine both sources.
+    """
     definition = OpenApiDefinition(source)
     declared = source.record.properties
     methods = {}
@@ -195,7 +207,9 @@ DEFINITION = Expansion(
         "DefinedAuthorizers": DefinedChildren(
             resource_type="AWS::ApiGateway::Authorizer",
             calls=(LIST_AUTHORIZERS,),
-            read=lambda read, expected: select_authorizers(read.fetch(LIST_AUTHORIZERS), expected, 300),
+            read=lambda read, expected: select_authorizers(
+                read.fetch(LIST_AUTHORIZERS), expected, default_ttl=300
+            ),
             advice=REIMPORT,
         ),
         "DefinedMethods": DefinedChildren(

@@ -1,4 +1,13 @@
-"""REST API deployments, and the stage that their `StageName` creates."""
+"""REST API deployments, and the stage that their `StageName` creates.
+
+That stage is not a resource of the stack, so it is compared as a synthetic property of the deployment:
+
+    {"DefinedStages": {"prod": {"DeploymentId": "abc123", "TracingEnabled": True}}}
+
+`_expand_stage` builds the expected value from `StageName` and `StageDescription`, and `_read_stages` builds
+the live one from GetStage. The live value has the fields that are expected, and others only if they differ
+from their defaults. In the tables of defaults, None means "not set".
+"""
 
 from __future__ import annotations
 
@@ -27,19 +36,20 @@ from driftwarden.resources.spec.types import Call, Prop
 
 _TYPE_NAME: Final = "AWS::ApiGateway::Deployment"
 _GET_STAGE = Call("GetStage", {"restApiId": REST_API})
-_CONVERT: Final = capitalize_keys("methodSettings", "stageVariableOverrides", "tags", "variables")
+# The keys inside these four maps are chosen by users, so they keep their case.
+_capitalize_fields: Final = capitalize_keys("methodSettings", "stageVariableOverrides", "tags", "variables")
 _STAGE_DEFAULTS: Final = {
     **dict.fromkeys(("AccessLogSetting", "ClientCertificateId", "Description", "DocumentationVersion")),
     **dict.fromkeys(("CanarySetting", "MethodSettings", "Tags", "Variables")),
     "CacheClusterEnabled": False,
     "TracingEnabled": False,
 }
-_SETTING_DEFAULTS: Final = {
+_METHOD_SETTING_DEFAULTS: Final = {
     **dict.fromkeys(("CacheDataEncrypted", "CachingEnabled", "DataTraceEnabled", "MetricsEnabled"), False),
     "CacheTtlInSeconds": 300,
     "LoggingLevel": "OFF",
 }
-_MIN_QUOTA: Final = 1250
+_MIN_THROTTLING_QUOTA: Final = 1250
 """Throttling limits default to the account's quota, which is at least this (API Gateway quotas)."""
 _CANARY_DEFAULTS: Final = {"PercentTraffic": 0, "StageVariableOverrides": None, "UseStageCache": False}
 
@@ -67,6 +77,7 @@ def _expand_method_settings(description: Properties) -> dict[str, Any]:
 
 
 def _expand_stage(source: ExpansionInput) -> Properties:
+    """Return the expected `DefinedStages`, or `{}` if the stack declares the stage as a resource."""
     record = source.record
     declared = source.record.properties
     name = declared["StageName"]
@@ -79,14 +90,17 @@ def _expand_stage(source: ExpansionInput) -> Properties:
     if any(stage.properties.get("StageName") == name for stage in stages):
         return {}  # That resource is compared instead.
 
+    # `SETTINGS` names the method settings, such as LoggingLevel. They move into `MethodSettings`.
     stage = {key: value for key, value in fields.items() if key not in SETTINGS}
     stage["MethodSettings"] = _expand_method_settings(fields)
     tags = _index_by_key(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
     stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
     if str(fields.get("CacheClusterEnabled")).lower() != "true":
         stage.pop("CacheClusterSize", None)
-    # A canary deployment leaves the stage on its earlier deployment (CreateDeployment reference).
+    # A canary deployment leaves the stage on its earlier deployment (CreateDeployment reference), so only
+    # other deployments expect the stage to point to them.
     if "DeploymentCanarySettings" not in declared:
+        # The physical id is the deployment's id, which may be joined to the API's id with "|".
         stage["DeploymentId"] = next(part for part in record.physical_id.split("|") if part != api)
     return {"DefinedStages": {str(name): _drop_unset(stage)}}
 
@@ -102,17 +116,18 @@ def _is_edited(name: str, value: Any, inherited: Properties) -> bool:
     """Return whether an undeclared method setting is neither a default nor that of all methods."""
     if value == inherited.get(name):
         return False
-    if name in _SETTING_DEFAULTS:
-        return bool(value != _SETTING_DEFAULTS[name])
-    # The other settings are throttling limits.
-    return bool(0 <= value < _MIN_QUOTA)
+    if name in _METHOD_SETTING_DEFAULTS:
+        return bool(value != _METHOD_SETTING_DEFAULTS[name])
+    # The other settings are throttling limits. A high one may be the account's quota, so it does not count.
+    return bool(0 <= value < _MIN_THROTTLING_QUOTA)
 
 
 def _read_method_settings(response: Properties, expected: Properties) -> dict[str, Any]:
-    live = {normalize_method_key(key): _CONVERT(settings) for key, settings in response.items()}
+    """Return, by method, the live settings that are declared or were edited."""
+    live = {normalize_method_key(key): _capitalize_fields(settings) for key, settings in response.items()}
     found: dict[str, dict[str, Any]] = {}
     for key in {**expected, **live}:
-        settings = _SETTING_DEFAULTS | live.get(key, {})
+        settings = _METHOD_SETTING_DEFAULTS | live.get(key, {})
         inherited = {}
         if key != ALL_METHODS:
             inherited = live.get(ALL_METHODS, {})
@@ -126,33 +141,43 @@ def _read_method_settings(response: Properties, expected: Properties) -> dict[st
     return _drop_unset(found)
 
 
+def _drop_automatic_tags(read: ChildRead, live: Properties, declared: Properties) -> dict[str, Any]:
+    """Return the live tags without those of AWS and of the stack, unless the stage declares them."""
+    tags = {}
+    for key, value in live.items():
+        is_automatic = is_aws_managed_tag(key, read.record) or key in read.record.stack_tags
+        if key in declared or not is_automatic:
+            tags[key] = value
+    return tags
+
+
 def _read_stages(read: ChildRead, expected: Properties) -> Properties:
+    """Return `{name: live fields}` for the one expected stage, or `{}` if it does not exist."""
     ((name, stage),) = expected.items()
     if not (response := read.fetch(_GET_STAGE, stageName=name)):
         return {}
 
-    live = _CONVERT(response)
-    tags = stage.get("Tags", {})
+    live = _capitalize_fields(response)
+    declared_tags = stage.get("Tags", {})
     live["AccessLogSetting"] = live.get("AccessLogSettings")
     live["MethodSettings"] = _read_method_settings(
         live.get("MethodSettings", {}), stage.get("MethodSettings", {})
     )
-    live_tags = live.get("Tags", {})
+    live["Tags"] = _drop_automatic_tags(read, live.get("Tags", {}), declared_tags)
 
-    live["Tags"] = {}
-    for key, value in live_tags.items():
-        is_automatic = is_aws_managed_tag(key, read.record) or key in read.record.stack_tags
-        if key in tags or not is_automatic:
-            live["Tags"][key] = value
-
+    # A canary deployment creates a canary itself, which is compared only if `StageDescription` declares one.
     canary = live.get("CanarySettings")
-    if canary and ("DeploymentId" in stage or "CanarySetting" in stage):
+    is_canary_deployment = "DeploymentId" not in stage  # `_expand_stage` omits it for those.
+    if canary and (not is_canary_deployment or "CanarySetting" in stage):
         live["CanarySetting"] = _select_compared_fields(canary, stage.get("CanarySetting"), _CANARY_DEFAULTS)
     return {name: _select_compared_fields(live, stage, _STAGE_DEFAULTS)}
 
 
 def _follow_other_deployments(value: ControlledValue) -> Any:
-    """Several stacks can deploy to one stage, as with a shared API. It then serves the latest deployment."""
+    """Return the expected stage, with the live `DeploymentId` if a stack declares that deployment for it.
+
+    Several stacks can deploy to one stage, as with a shared API. It then serves the latest deployment.
+    """
     name = next(iter(mapping_or_empty(value.expected)), "")
     path = (name, "DeploymentId")
     live = get_value(value.actual, path)

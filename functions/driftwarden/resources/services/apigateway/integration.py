@@ -1,4 +1,12 @@
-"""Conversion of method integrations and responses between API and template formats."""
+"""Conversion of method integrations and responses between API and template formats.
+
+    API format: `{"httpMethod": "POST", "integrationResponses": {"200": {...}}}`
+    Template format: `{"IntegrationHttpMethod": "POST", "IntegrationResponses": [{...}]}`
+
+The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. It normally has
+the API format. The baseline is what a live value is compared with: the capture, or else the template. The
+readers return whichever format the baseline has.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +48,10 @@ def read_method_responses(context: ResourceRead) -> Any:
 
 
 def _baseline_uses_api_format(context: ResourceRead, name: str) -> bool:
-    """Detect the baseline's format. After an accept, a captured value may be in template format."""
+    """Return whether the baseline has the property `name` in the API format, which is the default.
+
+    Accepting drift can store a value in template format in the capture, so the shape of the value decides.
+    """
     observed = context.record.observed
     if observed is None:
         return name not in context.properties

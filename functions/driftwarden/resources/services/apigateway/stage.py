@@ -1,4 +1,9 @@
-"""REST API stages."""
+"""REST API stages.
+
+GetStage returns method settings under keys of the form `PATH/METHOD`, in which `~1` stands for a slash. If
+the template has `MethodSettings`, that property compares only the declared fields, and other changes are
+reported as added children, `MethodOverrides`. If it has none, the property holds all live settings.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +39,13 @@ def _read_method_settings(context: ResourceRead) -> Any:
     responses = context.get("main.methodSettings", {})
     declared = context.properties.get("MethodSettings")
     if not isinstance(declared, list) or not declared:
-        return [_read_method_setting(_list_all_settings(key), responses) for key in responses] or ABSENT
+        return [
+            _read_method_setting(_build_entry_with_all_settings(key), responses) for key in responses
+        ] or ABSENT
     return [_read_method_setting(entry, responses) for entry in declared]
 
 
-def _list_all_settings(key: str) -> dict[str, Any]:
+def _build_entry_with_all_settings(key: str) -> dict[str, Any]:
     path, _, method = key.rpartition("/")
     return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(SETTINGS)}
 
@@ -72,6 +79,7 @@ SETTINGS: Final = {
     "CacheTtlInSeconds": ("caching", "ttlInSeconds"),
     "CacheDataEncrypted": ("caching", "dataEncrypted"),
 }
+"""The method settings, with the last two segments of their patch paths."""
 
 
 def _serialize_method_settings(settings: list[Mapping[str, Any]]) -> dict[str, Any]:
@@ -137,7 +145,11 @@ def identify_method_setting(declared: Mapping[str, Any]) -> str:
 
 
 def _list_overrides(read: ChildRead) -> Iterator[Child]:
-    """Yield the settings of undeclared methods, and undeclared features that are on for declared ones."""
+    """Yield the settings of undeclared methods, and undeclared features that are on for declared ones.
+
+    A feature that has the same value for all methods is inherited, and is not reported for the method. Each
+    child carries `undo`, the patch operation that removes it.
+    """
     live = (read.fetch(_GET_STAGE) or {}).get("methodSettings", {})
     declared: dict[str, Any] = {ALL_METHODS: {}}
     for setting in read.properties.get("MethodSettings") or ():
@@ -155,6 +167,7 @@ def _list_overrides(read: ChildRead) -> Iterator[Child]:
             if key != ALL_METHODS:
                 inherited = live.get(ALL_METHODS, {}).get(field)
             if name not in entry and settings.get(field, off) not in (off, inherited):
+                # A patch value is text: "OFF" for the logging level, and "false" for the flags.
                 undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
                 yield {"path": path, field: settings[field], "undo": undo}
 
@@ -172,8 +185,8 @@ _OVERRIDES = ChildCollection(
         Write(
             "UpdateStage", {"restApiId": REST_API, "stageName": "{id}", "patchOperations": ["{child.undo}"]}
         ),
-        ("arn:{partition}:apigateway:{region}::/restapis/{props.RestApiId}/stages/{id}",),
-        "the method returns to its default logging, caching or throttling",
+        resources=("arn:{partition}:apigateway:{region}::/restapis/{props.RestApiId}/stages/{id}",),
+        warning="the method returns to its default logging, caching or throttling",
         in_bulk=True,
     ),
 )

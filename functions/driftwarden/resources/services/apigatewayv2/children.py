@@ -48,7 +48,7 @@ API_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::ApiGatewayV2::Route",
-                "ApiId",
+                parent="ApiId",
                 child_key="RouteId",
                 values=pair_fields("AuthorizationType", "AuthorizerId", "RouteKey", "Target"),
             ),
@@ -59,8 +59,8 @@ API_CHILDREN = (
         is_public=_is_public_route,
         removal=Removal(
             Write("DeleteRoute", {**_API, "RouteId": "{child.RouteId}"}),
-            (_ARN + "/routes/{child.RouteId}",),
-            "requests to the route fail once the API is deployed",
+            resources=(_ARN + "/routes/{child.RouteId}",),
+            warning="requests to the route fail once the API is deployed",
         ),
     ),
     ChildCollection(
@@ -68,14 +68,14 @@ API_CHILDREN = (
         calls=(list_call("GetStages", _API, "Items"),),
         identity="StageName",
         omit=("CreatedDate", "LastUpdatedDate", "DeploymentId", "LastDeploymentStatusMessage"),
-        declared_by=(DeclaredBy("AWS::ApiGatewayV2::Stage", "ApiId", "StageName"),),
+        declared_by=(DeclaredBy("AWS::ApiGatewayV2::Stage", parent="ApiId", keys="StageName"),),
         is_implicit=lambda stage, _: bool(stage.get("ApiGatewayManaged")),
         created_by="CreateStage",
         effect="An added stage serves the API with its own logging and throttling settings",
         removal=Removal(
             Write("DeleteStage", {**_API, "StageName": "{child.StageName}"}),
-            (_ARN + "/stages/*",),
-            "requests to the stage fail",
+            resources=(_ARN + "/stages/*",),
+            warning="requests to the stage fail",
         ),
     ),
     ChildCollection(
@@ -85,8 +85,8 @@ API_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::ApiGatewayV2::Authorizer",
-                "ApiId",
-                lambda record: record.physical_id.split("|"),
+                parent="ApiId",
+                keys=lambda record: record.physical_id.split("|"),
                 values=pair_fields("AuthorizerUri", "JwtConfiguration.Issuer"),
             ),
         ),
@@ -95,8 +95,8 @@ API_CHILDREN = (
         effect="An added authorizer can admit other callers",
         removal=Removal(
             Write("DeleteAuthorizer", {**_API, "AuthorizerId": "{child.AuthorizerId}"}),
-            (_ARN + "/authorizers/{child.AuthorizerId}",),
-            "routes can no longer use the authorizer",
+            resources=(_ARN + "/authorizers/{child.AuthorizerId}",),
+            warning="routes can no longer use the authorizer",
         ),
     ),
 )

@@ -1,4 +1,9 @@
-"""The routes, authorizers and settings that the OpenAPI definition of an HTTP API creates."""
+"""The routes, authorizers and settings that the OpenAPI definition of an HTTP API creates.
+
+The `_expand*` functions derive the expected values from the definition, and the `_read*` functions return the
+live ones in the same shape. Routes are compared under the synthetic property `DefinedRoutes`, with keys such
+as `GET:/pets`. Unknown and skipped parts are reported as not compared.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +17,8 @@ from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZER
 from driftwarden.resources.spec.children import ChildRead, list_call
 from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import (
-    EXTENSION,
-    REIMPORT,
-    OpenApiDefinition,
+from driftwarden.resources.spec.openapi import EXTENSION, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
     as_text,
@@ -77,7 +80,7 @@ def _expand(source: ExpansionInput) -> Properties:
     routes = {}
     for method, path, operation in definition.iter_operations(declared.get("BasePath", "ignore")):
         if not method:
-            continue
+            continue  # The path has no operations.
         key = f"{method}:{path}"
         if method == "ANY" and path.endswith("/$default"):
             key = "$default"

@@ -36,7 +36,11 @@ def _read_response_parameters(context: ResourceRead) -> Any:
 
 
 def _convert_mappings(flat: Mapping[str, str], declared: Any) -> Any:
-    """Convert the API's map to CloudFormation's list, keeping the template's order and value types."""
+    """Convert the API's map to CloudFormation's list, keeping the template's order and value types.
+
+    `{"overwrite:statuscode": "403"}` gives one entry with that `Destination` and `Source`. If the template
+    itself uses the API's map, the map is returned unchanged.
+    """
     entries: Any = []
     if isinstance(declared, Mapping):
         entries = declared.get("ResponseParameters")

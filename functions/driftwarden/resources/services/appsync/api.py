@@ -95,8 +95,8 @@ _API_CHILDREN = (
         effect="An added API key gives access to the API",
         removal=Removal(
             Write("DeleteApiKey", {"apiId": "{name}", "id": "{child.id}"}),
-            ("*",),
-            "requests with the key fail, and the key cannot be restored",
+            resources=("*",),
+            warning="requests with the key fail, and the key cannot be restored",
         ),
     ),
     ChildCollection(
@@ -105,7 +105,9 @@ _API_CHILDREN = (
         list_children=_list_resolvers,
         identity=lambda resolver: f"{resolver['typeName']}:{resolver['fieldName']}",
         declared_by=(
-            DeclaredBy("AWS::AppSync::Resolver", "ApiId", join_properties("TypeName", "FieldName")),
+            DeclaredBy(
+                "AWS::AppSync::Resolver", parent="ApiId", keys=join_properties("TypeName", "FieldName")
+            ),
         ),
         created_by="CreateResolver",
         effect="An added resolver connects a field to a data source",
@@ -114,8 +116,8 @@ _API_CHILDREN = (
                 "DeleteResolver",
                 {"apiId": "{name}", "typeName": "{child.typeName}", "fieldName": "{child.fieldName}"},
             ),
-            ("*",),
-            "the field is no longer resolved",
+            resources=("*",),
+            warning="the field is no longer resolved",
         ),
     ),
 )

@@ -56,6 +56,7 @@ def _list_scheduled_actions(read: ChildRead) -> Iterator[Child]:
 
 
 def _declare_actions(group: ResourceState, actions: list[Child]) -> Iterator[ResourceState]:
+    """Present each added recurring action as a resource, so that the sizes it sets are not drift too."""
     for action in actions:
         if action.get("Recurrence"):
             yield ResourceState(
@@ -76,8 +77,8 @@ GROUP_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::AutoScaling::ScalingPolicy",
-                "AutoScalingGroupName",
-                lambda record: [record.physical_id.rpartition(":policyName/")[2]],
+                parent="AutoScalingGroupName",
+                keys=lambda record: [record.physical_id.rpartition(":policyName/")[2]],
             ),
             DeclaredBy(
                 "AWS::AutoScalingPlans::ScalingPlan", creates=_is_scaling_plan_policy, is_implied=True
@@ -89,8 +90,8 @@ GROUP_CHILDREN = (
         effect="An added policy changes the group's capacity",
         removal=Removal(
             Write("DeletePolicy", {**_GROUP, "PolicyName": "{child.PolicyName}"}),
-            _ARNS,
-            "the group no longer scales on this policy",
+            resources=_ARNS,
+            warning="the group no longer scales on this policy",
             in_bulk=True,
         ),
     ),
@@ -104,8 +105,8 @@ GROUP_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::AutoScaling::ScheduledAction",
-                "AutoScalingGroupName",
-                lambda record: record.physical_id.split("|"),
+                parent="AutoScalingGroupName",
+                keys=lambda record: record.physical_id.split("|"),
             ),
         ),
         as_declared=_declare_actions,
@@ -114,8 +115,8 @@ GROUP_CHILDREN = (
         effect="An added schedule changes the group's capacity",
         removal=Removal(
             Write("DeleteScheduledAction", {**_GROUP, "ScheduledActionName": "{child.ScheduledActionName}"}),
-            _ARNS,
-            "the group no longer scales on this schedule",
+            resources=_ARNS,
+            warning="the group no longer scales on this schedule",
             in_bulk=True,
         ),
     ),

@@ -96,7 +96,10 @@ def accept_scheduled_size(name: str) -> Controller:
 
 
 def find_capacity_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
-    """Yield the desired capacities that schedules set, and the group's bounds if it scales dynamically."""
+    """Yield the desired capacities that schedules set, and the group's bounds if it scales dynamically.
+
+    Each range is (lowest, highest). Schedules can move either bound, so every combination is allowed.
+    """
     lows = _list_scheduled(record, stack, "MinSize")
     highs = _list_scheduled(record, stack, "MaxSize")
     desired = _list_scheduled(record, stack, "DesiredCapacity")
@@ -118,8 +121,11 @@ def _scales_dynamically(record: ResourceState, stack: SiblingLookup) -> bool:
 
 
 def _is_next_occurrence(value: ControlledValue) -> bool:
-    """Match a later start time of a recurring action, for which AWS reports the next run."""
-    # A cron expression recurs within a year.
+    """Match a later start time of a recurring action, for which AWS reports the next run.
+
+    Times have the form `2026-01-31T08:00:00Z`, so they can be compared number by number, like versions.
+    """
+    # A cron expression recurs within a year, so a more distant start is an edit.
     expected_year = str(value.expected)[:4]
     next_year = str(datetime.now(UTC).year + 1)
     start_time = str(value.actual)

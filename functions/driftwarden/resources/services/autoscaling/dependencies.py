@@ -18,6 +18,9 @@ def drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> 
     """Drop mutually exclusive fields.
 
     Subnets imply Availability Zones. A launch template and a mixed instances policy replace each other.
+
+    Of those two, the one with an expected value is sent. If both have one, the stack's template decides, and
+    then the order of `_TEMPLATES`. The result is `{}`, which is not sent, if no change remains.
     """
     if update.desired.get("VPCZoneIdentifier"):
         request.pop("AvailabilityZones", None)
@@ -28,11 +31,11 @@ def drop_conflicting_fields(update: ResourceUpdate, request: dict[str, Any]) -> 
             drifted[name] = request.pop(name)
 
     configured = [name for name in drifted if not update.is_unset(name)]
-    declared = [name for name in configured if name in update.record.properties] or configured
-    if drifted and not declared:
+    candidates = [name for name in configured if name in update.record.properties] or configured
+    if drifted and not candidates:
         raise UpdateFailed("the expected values have no launch template or mixed instances policy")
-    if declared:
-        chosen = declared[0]
+    if candidates:
+        chosen = candidates[0]
         request[chosen] = _drop_redundant_template_name(drifted[chosen])
 
     # A request with only the group's name would change nothing.

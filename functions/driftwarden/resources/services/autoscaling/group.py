@@ -192,8 +192,8 @@ AUTO_SCALING_GROUP = ParentType(
         BatchRead(
             "DescribeAutoScalingGroups",
             {"AutoScalingGroupNames": RESOURCE_NAMES},
-            "AutoScalingGroups",
-            "AutoScalingGroupName",
+            items_path="AutoScalingGroups",
+            item_name="AutoScalingGroupName",
             max_names=50,
         ),
     ),

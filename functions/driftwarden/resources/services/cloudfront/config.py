@@ -1,4 +1,7 @@
-"""Converters between a distribution's configuration in the API and in a template."""
+"""Converters between a distribution's configuration in the API and in a template.
+
+The API wraps most lists: a template's `["a"]` is `{"Quantity": 1, "Items": ["a"]}`.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +49,7 @@ def _drop_field(fields: Mapping[str, Any], dropped: str) -> dict[str, Any]:
 
 
 def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    result: dict[str, Any] = _BEHAVIOR(_drop_field(behavior, "CachedMethods"))
+    result: dict[str, Any] = _BEHAVIOR_LISTS(_drop_field(behavior, "CachedMethods"))
     methods = behavior.get("AllowedMethods")
     if isinstance(methods, Mapping) and methods.get("CachedMethods") is not None:
         # CloudFormation has CachedMethods beside AllowedMethods, the API has it inside.
@@ -56,16 +59,16 @@ def _read_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _write_behavior(behavior: Mapping[str, Any]) -> dict[str, Any]:
-    result: dict[str, Any] = to_request_value(_BEHAVIOR, behavior)
+    result: dict[str, Any] = to_request_value(_BEHAVIOR_LISTS, behavior)
     cached = result.pop("CachedMethods", None)
     if cached is not None and isinstance(result.get("AllowedMethods"), Mapping):
         result["AllowedMethods"] = result["AllowedMethods"] | {"CachedMethods": cached}
     return result
 
 
-_BEHAVIORS: Final = Converter(read=_read_behavior, write=_write_behavior)
+_BEHAVIOR: Final = Converter(read=_read_behavior, write=_write_behavior)
 
-_BEHAVIOR: Final = convert_fields(
+_BEHAVIOR_LISTS: Final = convert_fields(
     AllowedMethods=_unwrap_items(),
     CachedMethods=_unwrap_items(),
     LambdaFunctionAssociations=_unwrap_items(),
@@ -111,9 +114,9 @@ CONFIG: Final = chain(
     rename_fields({"IsIPV6Enabled": "IPV6Enabled"}),
     convert_fields(
         Aliases=_unwrap_items(),
-        CacheBehaviors=_unwrap_items(_BEHAVIORS),
+        CacheBehaviors=_unwrap_items(_BEHAVIOR),
         CustomErrorResponses=_unwrap_items(),
-        DefaultCacheBehavior=_BEHAVIORS,
+        DefaultCacheBehavior=_BEHAVIOR,
         Origins=_unwrap_items(_ORIGIN),
         Restrictions=convert_fields(GeoRestriction=_RESTRICTION),
         ViewerCertificate=rename_fields(

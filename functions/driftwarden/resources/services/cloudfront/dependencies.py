@@ -33,6 +33,7 @@ _REPLACED_BY: Final = {
     "S3OriginConfig": ("CustomOriginConfig", "VpcOriginConfig"),
     "VpcOriginConfig": ("CustomOriginConfig", "S3OriginConfig"),
 }
+"""By API field, the fields that must be dropped when it is set."""
 
 
 def list_replaced_fields(value: Mapping[str, Any]) -> set[str]:
@@ -57,20 +58,20 @@ def _keep_allowed_methods(distribution: Properties) -> list[str]:
 
 
 _CERTIFICATE: Final = "DistributionConfig.ViewerCertificate."
-_DEFAULT: Final = _CERTIFICATE + "CloudFrontDefaultCertificate"
-_CUSTOM: Final = (_CERTIFICATE + "AcmCertificateArn", _CERTIFICATE + "IamCertificateId")
+_DEFAULT_CERTIFICATE: Final = _CERTIFICATE + "CloudFrontDefaultCertificate"
+_CUSTOM_CERTIFICATES: Final = (_CERTIFICATE + "AcmCertificateArn", _CERTIFICATE + "IamCertificateId")
 _RESTRICTION: Final = "DistributionConfig.Restrictions.GeoRestriction."
 
 
 def _has_custom_certificate(distribution: Properties) -> bool:
-    return any(is_set(distribution, path) for path in _CUSTOM)
+    return any(is_set(distribution, path) for path in _CUSTOM_CERTIFICATES)
 
 
 def _build_default_certificate_dependency(*names: str, value: Any) -> Dependency:
     """Declare certificate fields that get `value` when the custom certificate is removed."""
     return Dependency(
         tuple(_CERTIFICATE + name for name in names),
-        on=_CUSTOM,
+        on=_CUSTOM_CERTIFICATES,
         when=lambda distribution: not _has_custom_certificate(distribution),
         reason="the distribution gets the default certificate",
         value=value,
@@ -92,16 +93,16 @@ DISTRIBUTION_DEPENDENCIES: Final = (
         evidence=UNDOCUMENTED,
     ),
     Dependency(
-        _CUSTOM,
-        on=(_DEFAULT,),
-        when=lambda properties: get_path(properties, _DEFAULT) is True,
+        _CUSTOM_CERTIFICATES,
+        on=(_DEFAULT_CERTIFICATE,),
+        when=lambda properties: get_path(properties, _DEFAULT_CERTIFICATE) is True,
         reason="the distribution gets the default certificate",
         evidence="ViewerCertificate reference",
     ),
-    *mutually_exclusive(*_CUSTOM, evidence="ViewerCertificate reference"),
+    *mutually_exclusive(*_CUSTOM_CERTIFICATES, evidence="ViewerCertificate reference"),
     Dependency(
-        (_DEFAULT,),
-        on=_CUSTOM,
+        (_DEFAULT_CERTIFICATE,),
+        on=_CUSTOM_CERTIFICATES,
         when=_has_custom_certificate,
         reason="the distribution gets its own certificate",
         value=False,
@@ -110,7 +111,7 @@ DISTRIBUTION_DEPENDENCIES: Final = (
     _build_default_certificate_dependency("CloudFrontDefaultCertificate", value=True),
     _build_default_certificate_dependency("MinimumProtocolVersion", "SslSupportMethod", value=UNKNOWN),
     follows(
-        *_CUSTOM,
+        *_CUSTOM_CERTIFICATES,
         paths=tuple(_CERTIFICATE + name for name in LEGACY_CERTIFICATE_FIELDS),
         evidence="ViewerCertificate reference",
     ),

@@ -54,6 +54,7 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
     changed = {name: copy(value) for name, value in desired.items() if value != live.get(name, ABSENT)}
     _select_default_certificate(changed, live)
 
+    # Values that cdkd captured from AWS are complete. Values from a template may lack required fields.
     is_captured = update.record.observed is not None
     for field, value in to_request_value(CONFIG, changed).items():
         if is_captured:
@@ -70,6 +71,8 @@ def _merge_into_current_config(update: ResourceUpdate, request: dict[str, Any]) 
 
 
 def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether an API field is live but not expected, so that the request must omit it."""
+    # Converting a one-field object gives the field's name in a template.
     (property_name,) = CONFIG({field: {}})
     return property_name in live and property_name not in desired
 
@@ -77,6 +80,8 @@ def _is_extra_field(field: str, desired: Mapping[str, Any], live: Mapping[str, A
 def _fill_from_current(value: Any, current: Any) -> Any:
     """Fill fields that the template omits with current values, because the API requires all of them."""
     if isinstance(value, Mapping) and isinstance(current, Mapping):
+        # `replaced` names the current fields that must not be carried over. A list is wrapped as `{Quantity,
+        # Items}`, and an empty one must not inherit the current items.
         if "Quantity" in value:
             replaced = {"Items"}
         else:

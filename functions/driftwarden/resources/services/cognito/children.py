@@ -44,9 +44,9 @@ USER_POOL_CHILDREN = (
             *(
                 DeclaredBy(
                     f"AWS::{service}::Domain",
-                    "CognitoOptions.UserPoolId",
-                    lambda _: ["AmazonOpenSearchService", "AWSElasticsearch"],
-                    lambda client: client.get("ClientName", "").partition("-")[0],
+                    parent="CognitoOptions.UserPoolId",
+                    keys=lambda _: ["AmazonOpenSearchService", "AWSElasticsearch"],
+                    child_key=lambda client: client.get("ClientName", "").partition("-")[0],
                 )
                 for service in ("OpenSearchService", "Elasticsearch")
             ),
@@ -55,8 +55,8 @@ USER_POOL_CHILDREN = (
         effect="An added app client can obtain tokens from the pool",
         removal=Removal(
             Write("DeleteUserPoolClient", {**POOL_ID, "ClientId": "{child.ClientId}"}),
-            _POOL_ARNS,
-            "sign-in through the client fails, and its id cannot be restored",
+            resources=_POOL_ARNS,
+            warning="sign-in through the client fails, and its id cannot be restored",
         ),
     ),
     ChildCollection(
@@ -67,13 +67,15 @@ USER_POOL_CHILDREN = (
             read.fetch(_DESCRIBE_PROVIDER, ProviderName=provider["ProviderName"]) or {}
         ),
         omit=_TIMESTAMPS,
-        declared_by=(DeclaredBy("AWS::Cognito::UserPoolIdentityProvider", "UserPoolId", "ProviderName"),),
+        declared_by=(
+            DeclaredBy("AWS::Cognito::UserPoolIdentityProvider", parent="UserPoolId", keys="ProviderName"),
+        ),
         created_by="CreateIdentityProvider",
         effect="Users of an added identity provider can sign in",
         removal=Removal(
             Write("DeleteIdentityProvider", {**POOL_ID, "ProviderName": "{child.ProviderName}"}),
-            _POOL_ARNS,
-            "the provider's users can no longer sign in",
+            resources=_POOL_ARNS,
+            warning="the provider's users can no longer sign in",
         ),
     ),
     ChildCollection(
@@ -82,8 +84,8 @@ USER_POOL_CHILDREN = (
         identity="GroupName",
         omit=_TIMESTAMPS,
         declared_by=(
-            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId"),
-            DeclaredBy("AWS::Cognito::UserPoolGroup", "UserPoolId", "GroupName"),
+            DeclaredBy("AWS::Cognito::UserPoolGroup", parent="UserPoolId"),
+            DeclaredBy("AWS::Cognito::UserPoolGroup", parent="UserPoolId", keys="GroupName"),
         ),
         is_implicit=_is_provider_group,
         created_by="CreateGroup",

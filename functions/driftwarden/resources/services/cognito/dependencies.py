@@ -82,7 +82,11 @@ _DEFAULT_VALIDITY: Final = {
 
 
 def resolve_validity_units(value: ControlledValue) -> Any:
-    """Expect the default unit for a validity that was deployed without one, so that both are reverted."""
+    """Expect the default unit for a validity that was deployed without one, so that both are reverted.
+
+    For example, `AccessTokenValidity: 2` without a unit means hours. If someone sets 30 minutes, restoring
+    only the number would give 2 minutes.
+    """
     implied = {}
     for token, default in _DEFAULT_VALIDITY.items():
         has_other_unit = get_path(value.actual, token) not in (ABSENT, default.unit)

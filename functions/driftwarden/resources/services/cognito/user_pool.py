@@ -1,4 +1,9 @@
-"""Amazon Cognito user pools."""
+"""Amazon Cognito user pools.
+
+A revert uses UpdateUserPool and SetUserPoolMfaConfig. Both reset omitted fields, so each request carries the
+whole configuration. Cognito also returns some settings in two places, and the `_sync_*` functions make the
+two copies in a request agree. A factor is an MFA method in `EnabledMfas`, such as `SMS_MFA`.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +87,7 @@ def _finalize_pool_request(update: ResourceUpdate, request: dict[str, Any]) -> d
 
     request["UserPoolTags"] = tag_map(update.get("main.UserPoolTags", {}))
     if _removes_only_factors(update):
+        # `_MFA_BEFORE_POOL` has already run, so resending the mode that was read would undo it.
         request["MfaConfiguration"] = update.desired.get("MfaConfiguration") or "OFF"
 
     for name, value in _CLEARED.items():
@@ -197,7 +203,9 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
 _POOL = Write(
     "UpdateUserPool", POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
 )
-_MFA = Write(
+# The MFA request has two positions in `writes`, and at most one runs. It normally follows UpdateUserPool,
+# which restores the SMS and email settings that factors use. If it only removes factors, it comes first.
+_MFA_AFTER_POOL = Write(
     "SetUserPoolMfaConfig",
     POOL_ID,
     style="bare",
@@ -205,8 +213,8 @@ _MFA = Write(
     when=lambda update: not _removes_only_factors(update),
     finalize_request=_finalize_mfa_request,
 )
-_REMOVE_FACTORS = replace(_MFA, when=_removes_only_factors)
-_MFA_WRITES = (_REMOVE_FACTORS, _MFA)
+_MFA_BEFORE_POOL = replace(_MFA_AFTER_POOL, when=_removes_only_factors)
+_MFA_WRITES = (_MFA_BEFORE_POOL, _MFA_AFTER_POOL)
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.Arn}"}, serialize_tags=tag_map)
 
 
@@ -320,5 +328,5 @@ USER_POOL = ParentType(
         ),
     },
     dependencies=POOL_DEPENDENCIES,
-    writes=(_REMOVE_FACTORS, _POOL, _MFA, _TAGS),
+    writes=(_MFA_BEFORE_POOL, _POOL, _MFA_AFTER_POOL, _TAGS),
 )

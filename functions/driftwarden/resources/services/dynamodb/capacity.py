@@ -1,4 +1,11 @@
-"""Updates of a table's billing mode, capacity and global secondary indexes."""
+"""Updates of a table's billing mode, capacity and global secondary indexes.
+
+A revert runs `update_billing_mode`, `update_indexes` and `update_throughput` in that order. `update.live`
+remains the table as it was before the first step. A switch to PROVISIONED also sets all capacity units and
+deletes the extra indexes, so the later steps update units only if the table was and stays provisioned.
+
+The `resolve_*` functions are for scans. They keep automatic increases of warm throughput from being drift.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +29,9 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 
 _PROVISIONED: Final = "PROVISIONED"
-_UNITS: Final = "ProvisionedThroughput"
-_LIMITS: Final = "OnDemandThroughput"
-_THROUGHPUTS: Final = (_UNITS, _LIMITS, "WarmThroughput")
+_CAPACITY_UNITS: Final = "ProvisionedThroughput"
+_ON_DEMAND_LIMITS: Final = "OnDemandThroughput"
+_THROUGHPUTS: Final = (_CAPACITY_UNITS, _ON_DEMAND_LIMITS, "WarmThroughput")
 _API_NOTES: Final = "the API notes of the ACK DynamoDB controller"
 
 serialize_limits: Final = build_limits_serializer("MaxReadRequestUnits", "MaxWriteRequestUnits")
@@ -57,7 +64,9 @@ def update_billing_mode(update: ResourceUpdate) -> None:
 
     # The switch needs capacity for every index, and the baseline has none for these.
     _delete_indexes(update, extra)
-    indexes = [{"Update": {"IndexName": name, _UNITS: capacity}} for name, capacity in index_units.items()]
+    indexes = [
+        {"Update": {"IndexName": name, _CAPACITY_UNITS: capacity}} for name, capacity in index_units.items()
+    ]
     fields: dict[str, Any] = {"BillingMode": mode, "ProvisionedThroughput": units}
     if indexes:
         fields["GlobalSecondaryIndexUpdates"] = indexes
@@ -67,7 +76,7 @@ def update_billing_mode(update: ResourceUpdate) -> None:
 
 def update_throughput(update: ResourceUpdate) -> None:
     """Revert provisioned throughput. Runs last, because it fails if auto scaling manages the capacity."""
-    if _UNITS not in update.drifted or not _stays_provisioned(update):
+    if _CAPACITY_UNITS not in update.drifted or not _stays_provisioned(update):
         return
     units = _get_capacity_units(update.desired)
     if not units:
@@ -120,7 +129,10 @@ def changes_index_keys(desired: Any, live: Any) -> bool:
 
 
 def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) -> None:
-    """Create an index. DynamoDB requires definitions for exactly the attributes used as keys."""
+    """Create an index. DynamoDB requires definitions for exactly the attributes used as keys.
+
+    `present` lists the global indexes that exist after this request.
+    """
     keyed = [update.live, *(update.live.get("LocalSecondaryIndexes") or ()), *present]
     used = {key["AttributeName"] for table_or_index in keyed for key in table_or_index.get("KeySchema", ())}
     attributes = (*update.live["AttributeDefinitions"], *update.desired["AttributeDefinitions"])
@@ -128,7 +140,7 @@ def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) 
 
     created = {**key_and_projection(desired), **pick("OnDemandThroughput", "WarmThroughput")(desired)}
     if _get_desired_mode(update) == _PROVISIONED:
-        created |= pick(_UNITS)(desired)
+        created |= pick(_CAPACITY_UNITS)(desired)
 
     update_table(
         update,
@@ -138,15 +150,20 @@ def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) 
 
 
 def _update_index(update: ResourceUpdate, desired: Index, live: Index) -> None:
+    """Revert each throughput setting that differs, and then Contributor Insights.
+
+    On-demand limits are sent only for an on-demand table, and are removed if none are expected. Capacity
+    units are sent only if the table stays provisioned. Units and warm throughput are never removed.
+    """
     for name in _THROUGHPUTS:
         value = desired.get(name)
-        if name == _LIMITS and value != live.get(name):
+        if name == _ON_DEMAND_LIMITS and value != live.get(name):
             if _get_desired_mode(update) == _PROVISIONED:
                 continue
             value = serialize_limits(value or {})
         if not value or value == live.get(name):
             continue
-        if name == _UNITS and not _stays_provisioned(update):
+        if name == _CAPACITY_UNITS and not _stays_provisioned(update):
             continue
         index_update = {"IndexName": desired["IndexName"], name: value}
         update_table(update, GlobalSecondaryIndexUpdates=[{"Update": index_update}])
@@ -158,7 +175,7 @@ def _update_index(update: ResourceUpdate, desired: Index, live: Index) -> None:
 
 def check_table_not_scaled(update: ResourceUpdate) -> None:
     """Fail if the revert changes table capacity that Application Auto Scaling manages."""
-    if _UNITS in update.drifted and _stays_provisioned(update):
+    if _CAPACITY_UNITS in update.drifted and _stays_provisioned(update):
         _refuse_scaled(update)
 
 
@@ -167,8 +184,8 @@ def check_indexes_not_scaled(update: ResourceUpdate) -> None:
     desired = _get_indexes_by_name(update.desired)
     live = _get_indexes_by_name(update.live)
     for name in sorted(desired.keys() & live.keys()):
-        units = desired[name].get(_UNITS)
-        if units and units != live[name].get(_UNITS) and _stays_provisioned(update):
+        units = desired[name].get(_CAPACITY_UNITS)
+        if units and units != live[name].get(_CAPACITY_UNITS) and _stays_provisioned(update):
             _refuse_scaled(update, f"/index/{name}")
 
 
@@ -176,8 +193,8 @@ def _stays_provisioned(update: ResourceUpdate) -> bool:
     return _get_desired_mode(update) == _get_live_mode(update) == _PROVISIONED
 
 
-def _refuse_scaled(update: ResourceUpdate, index: str = "") -> None:
-    resource = f"table/{update.id}{index}"
+def _refuse_scaled(update: ResourceUpdate, index_suffix: str = "") -> None:
+    resource = f"table/{update.id}{index_suffix}"
     response = update.call_read(
         "DescribeScalableTargets", {"ServiceNamespace": "dynamodb", "ResourceIds": [resource]}
     )
@@ -188,9 +205,10 @@ def _refuse_scaled(update: ResourceUpdate, index: str = "") -> None:
 
 
 def _get_desired_mode(update: ResourceUpdate) -> str:
+    """Return the billing mode after the revert. Restoring capacity units implies PROVISIONED."""
     if "BillingMode" in update.drifted:
         return str(update.desired.get("BillingMode", _PROVISIONED))
-    if _UNITS in update.drifted and _get_capacity_units(update.desired):
+    if _CAPACITY_UNITS in update.drifted and _get_capacity_units(update.desired):
         return _PROVISIONED
     return _get_live_mode(update)
 
@@ -202,7 +220,9 @@ def _get_live_mode(update: ResourceUpdate) -> str:
 
 def _get_capacity_units(table_or_index: Mapping[str, Any]) -> dict[str, Any]:
     """Return read and write units, or {} if they are zero, as for on-demand tables."""
-    units: dict[str, Any] = pick("ReadCapacityUnits", "WriteCapacityUnits")(table_or_index.get(_UNITS) or {})
+    units: dict[str, Any] = pick("ReadCapacityUnits", "WriteCapacityUnits")(
+        table_or_index.get(_CAPACITY_UNITS) or {}
+    )
     if all(units.get(unit) for unit in ("ReadCapacityUnits", "WriteCapacityUnits")):
         return units
     return {}
@@ -218,15 +238,15 @@ def _get_indexes_by_name(properties: Mapping[str, Any]) -> dict[str, Index]:
 TABLE_DEPENDENCIES: Final = (
     Dependency(
         ("BillingMode",),
-        on=(_UNITS,),
+        on=(_CAPACITY_UNITS,),
         when=lambda table: "BillingMode" in table and bool(_get_capacity_units(table)),
         reason="only that mode has capacity units",
         value=_PROVISIONED,
         evidence="UpdateTable reference",
     ),
-    only_with("BillingMode", "PAY_PER_REQUEST", paths=(_LIMITS,), evidence=_API_NOTES),
+    only_with("BillingMode", "PAY_PER_REQUEST", paths=(_ON_DEMAND_LIMITS,), evidence=_API_NOTES),
     Dependency(
-        (_UNITS,),
+        (_CAPACITY_UNITS,),
         on=("BillingMode",),
         when=lambda table: table.get("BillingMode") == "PAY_PER_REQUEST",
         reason="an on-demand table has no capacity units",
@@ -267,13 +287,17 @@ def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
     is_scaled = any(
         value.record.physical_id in str(target.properties.get("ResourceId")).split("/") for target in targets
     )
-    if is_scaled or _UNITS not in value.record.properties:
+    if is_scaled or _CAPACITY_UNITS not in value.record.properties:
         return ABSENT
-    return get_path(live, _UNITS)
+    return get_path(live, _CAPACITY_UNITS)
 
 
 def _raise_units(expected: Any, actual: Any, capacity: Any) -> Any:
-    """Raise each expected number of units to the live one, unless that exceeds the fixed `capacity`."""
+    """Raise each expected number of units to the live one, unless that exceeds the fixed `capacity`.
+
+    For example, 4,000 are expected and 6,000 are live. The result is 6,000, which is no drift. With a fixed
+    capacity of 5,000, traffic cannot explain the increase, so the result stays 4,000.
+    """
     if not (isinstance(expected, Mapping) and isinstance(actual, Mapping)):
         return expected
 

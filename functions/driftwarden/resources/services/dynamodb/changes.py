@@ -129,6 +129,7 @@ def update_kinesis_destination(
     """
     table = {"TableName": update.id}
 
+    # Sends one request, and waits until the destination has left the `pending` statuses.
     def send(verb: str, arn: str, pending: tuple[str, ...], **fields: Any) -> None:
         def has_finished() -> bool:
             response = update.read_context.call("DescribeKinesisStreamingDestination", table, region=region)

@@ -1,4 +1,8 @@
-"""Resource policies that the table readers request only if the template declares them."""
+"""Finds resource policies that were added to a table's stream or to a global table.
+
+The table readers request these policies only if the template declares them. The collections here cover the
+other case, and report an undeclared policy as an added child resource.
+"""
 
 from __future__ import annotations
 
@@ -58,8 +62,8 @@ TABLE_CHILDREN = (
         effect="An added resource policy changes who can read the table's stream",
         removal=Removal(
             Write("DeleteResourcePolicy", {"ResourceArn": "{child.StreamArn}"}),
-            ("{child.StreamArn}",),
-            "the policy's grants and denials no longer apply",
+            resources=("{child.StreamArn}",),
+            warning="the policy's grants and denials no longer apply",
             in_bulk=True,
         ),
     ),

@@ -1,4 +1,12 @@
-"""Readers for table settings that cdkd does not capture. They run only for declared settings."""
+"""Readers for the table settings that are read only if the template declares them.
+
+The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. The table readers
+return the same fields as a capture. A template can declare more, such as a replica's `ResourcePolicy`, and
+this module adds those. `declared` is the matching part of the template, or just its keys.
+
+A reader returns None for a setting that AWS does not have. The None stays in the result, so that the declared
+value is compared with it. ABSENT leaves the field out.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +33,7 @@ Table = Mapping[str, Any]
 def _build_path_reader(
     path: str, convert: Callable[[Any], Any] = lambda value: value
 ) -> Callable[[Table], Any]:
-    """Build a reader for a DescribeTable path that returns None if it is missing."""
+    """Build a reader for a DescribeTable path that returns None if it has no value."""
 
     def read(table: Table) -> Any:
         result = get_path(table, path)
@@ -83,7 +91,10 @@ def extract_table_settings(table: Table, declared: Collection[str]) -> dict[str,
 def extract_read_capacity(
     table: Table, table_or_index: Mapping[str, Any], declared: Collection[str]
 ) -> dict[str, Any]:
-    """Extract the declared read capacity settings of a table or index."""
+    """Extract the declared read capacity settings of a table or index.
+
+    `table` supplies only the billing mode. For the capacity of the table itself, pass it twice.
+    """
     unused = _UNUSED_CAPACITY_BY_MODE.get(get_path(table, "BillingModeSummary.BillingMode"))
     return {
         name: read(table_or_index)
@@ -93,25 +104,31 @@ def extract_read_capacity(
 
 
 def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
-    """Add a replica's other declared settings, reading them from the replica's region."""
+    """Return a replica with the declared settings that it still lacks, read from the replica's region.
+
+    Args:
+        context: The read of the global table.
+        table: The DescribeTable result in the stack's region.
+        replica: The element of `Replicas` as read so far.
+    """
     region = replica["Region"]
     declared = index_by("Region", context.properties.get("Replicas")).get(region, {})
-    replica = _drop_undeclared_fields(replica, declared)
-    missing = declared.keys() - replica.keys()
+    replica = _drop_uncaptured_fields(replica, declared)
+    unread = declared.keys() - replica.keys()
     indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
     readable = {*_REPLICA_READERS, *_READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
-    if not indexes and missing.isdisjoint(readable):
+    if not indexes and unread.isdisjoint(readable):
         return dict(replica)
 
     regional_table = table
     if region != context.region:
         regional_table = _describe_table(context, region)
 
-    result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in missing}
-    result |= extract_read_capacity(regional_table, regional_table, missing)
-    if "ResourcePolicy" in missing:
+    result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in unread}
+    result |= extract_read_capacity(regional_table, regional_table, unread)
+    if "ResourcePolicy" in unread:
         result["ResourcePolicy"] = read_resource_policy(context, regional_table.get("TableArn", ""), region)
-    if "ReplicaStreamSpecification" in missing:
+    if "ReplicaStreamSpecification" in unread:
         stream = declared["ReplicaStreamSpecification"]
         result["ReplicaStreamSpecification"] = read_stream_settings(context, regional_table, stream, region)
 
@@ -123,7 +140,8 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
     return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
 
 
-def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_uncaptured_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop each of `_UNCAPTURED_FIELDS` that the template omits, since it has no expected value."""
     result = dict(replica)
     for name, field in _UNCAPTURED_FIELDS.items():
         if name in replica and field not in declared.get(name, {}):
@@ -132,6 +150,7 @@ def _drop_undeclared_fields(replica: Mapping[str, Any], declared: Mapping[str, A
 
 
 def _describe_table(context: ResourceRead, region: str) -> Table:
+    """Describe a replica that the table lists. If it is not found, the read fails."""
     response = context.call(
         "DescribeTable", {"TableName": context.id}, not_configured_codes=NOT_FOUND_CODES, region=region
     )
@@ -206,23 +225,32 @@ def _read_replica_indexes(
     declared: Mapping[str, Mapping[str, Any]],
     already_read: Mapping[str, Mapping[str, Any]],
 ) -> list[dict[str, Any]]:
-    """Read the indexes in the baseline: captured ones with their own read capacity, else declared ones."""
-    captured = context.record.observed is not None
+    """Return a replica's indexes, each completed with its declared settings.
+
+    The list must name the same indexes as the expected value, or the difference would look like drift:
+
+    - Without a capture: every declared index that exists.
+    - With a capture: those in `already_read`, which have read capacity of their own, as cdkd captures them.
+    - With a capture, if `already_read` is empty: the declared indexes for which a setting is read here.
+
+    `declared` and `already_read` map index names to settings.
+    """
+    has_capture = context.record.observed is not None
     live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
-    if captured and already_read:
+    if has_capture and already_read:
         names = list(already_read)
     else:
         names = [name for name in declared if name in live_indexes]
 
     completed = []
     for name in names:
-        missing = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
+        unread = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
         extra = {}
         # Read capacity in the stack's region has already been read.
         if region != context.region:
-            extra = extract_read_capacity(regional_table, live_indexes.get(name, {}), missing)
-        if INSIGHTS in missing:
+            extra = extract_read_capacity(regional_table, live_indexes.get(name, {}), unread)
+        if INSIGHTS in unread:
             extra |= read_index_insights(context, name, region)
-        if extra or name in already_read or not captured:
+        if extra or name in already_read or not has_capture:
             completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
     return completed

@@ -1,4 +1,9 @@
-"""DynamoDB global tables."""
+"""DynamoDB global tables.
+
+The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. Its shape differs
+from a template's, so the reader follows the capture if there is one. The local replica is the one in the
+stack's region.
+"""
 
 from __future__ import annotations
 
@@ -133,6 +138,10 @@ def _read_capacity(
 
 
 def _read_auto_scaling(context: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
+    """Read the scaling of an index, or of the table if `index` is empty.
+
+    Return `{}` unless it has both capacity limits and a target tracking policy.
+    """
     if index:
         resource = f"table/{context.id}/index/{index}"
         scalable_dimension = f"dynamodb:index:{direction}CapacityUnits"
@@ -204,6 +213,7 @@ def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[st
         names = {index.get("IndexName") for index in by_region[replica["Region"]].get(key, ())}
         if names and key in replica:
             replica[key] = [index for index in replica[key] if index.get("IndexName") in names]
+    # One missing replica can be the local one. If more are missing, the difference is real and must show.
     if len(declared) - len(kept) <= 1:
         return kept
     return declared

@@ -62,6 +62,7 @@ def _read_global_indexes(context: ResourceRead) -> Any:
 def _read_global_index(
     context: ResourceRead, response: Mapping[str, Any], declared: Mapping[str, Any]
 ) -> dict[str, Any]:
+    """Read an index with its declared throughputs, or with all if no template properties are known."""
     index: dict[str, Any] = settings.key_and_projection(response)
     for name, units in _THROUGHPUTS.items():
         if response.get(name) and (not context.properties or _declares_throughput(declared, name)):
@@ -304,6 +305,7 @@ TABLE = ParentType(
         "WarmThroughput.WriteUnitsPerSecond": _WARM_UNITS,
     },
     dependencies=capacity.TABLE_DEPENDENCIES,
+    # In execution order. `_INDEX` and `_PROVISION` rely on the billing mode being reverted before them.
     writes=(
         _TAGS,
         changes.PROTECTION,

@@ -40,6 +40,7 @@ def _describe(kind: str, filter_name: str, parameter: str = "Filters") -> Call:
 
 
 def _links_to_vpc(item: Child, vpc_id: str) -> bool:
+    """Return whether an active resource is in or attached to the VPC. Each type names its VPC elsewhere."""
     if str(item.get("State") or get_path(item, "Status.Code")).lower() in _ENDED_STATES:
         return False
 
@@ -90,15 +91,15 @@ VPC_CHILDREN = (
         "InternetGateways",
         _describe("InternetGateways", "attachment.vpc-id"),
         identity="InternetGatewayId",
-        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", "VpcId", "InternetGatewayId"),),
+        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", parent="VpcId", keys="InternetGatewayId"),),
         created_by="AttachInternetGateway",
         effect="An added gateway can connect the VPC to the internet",
         removal=Removal(
             Write(
                 "DetachInternetGateway", {"VpcId": "{id}", "InternetGatewayId": "{child.InternetGatewayId}"}
             ),
-            (_VPC_ARN, build_arn_template("ec2", "internet-gateway/{child.InternetGatewayId}")),
-            "traffic through the gateway stops",
+            resources=(_VPC_ARN, build_arn_template("ec2", "internet-gateway/{child.InternetGatewayId}")),
+            warning="traffic through the gateway stops",
         ),
     ),
     _build_vpc_collection(
@@ -114,8 +115,10 @@ VPC_CHILDREN = (
                 "DeleteEgressOnlyInternetGateway",
                 {"EgressOnlyInternetGatewayId": "{child.EgressOnlyInternetGatewayId}"},
             ),
-            (build_arn_template("ec2", "egress-only-internet-gateway/{child.EgressOnlyInternetGatewayId}"),),
-            "traffic through the gateway stops",
+            resources=(
+                build_arn_template("ec2", "egress-only-internet-gateway/{child.EgressOnlyInternetGatewayId}"),
+            ),
+            warning="traffic through the gateway stops",
         ),
     ),
     _build_vpc_collection(
@@ -131,13 +134,13 @@ VPC_CHILDREN = (
         "VpnGateways",
         replace(_describe("VpnGateways", "attachment.vpc-id"), paginate=False),
         identity="VpnGatewayId",
-        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", "VpcId", "VpnGatewayId"),),
+        declared_by=(DeclaredBy("AWS::EC2::VPCGatewayAttachment", parent="VpcId", keys="VpnGatewayId"),),
         created_by="AttachVpnGateway",
         effect="An added gateway can connect the VPC to another network",
         removal=Removal(
             Write("DetachVpnGateway", {"VpcId": "{id}", "VpnGatewayId": "{child.VpnGatewayId}"}),
-            (_VPC_ARN, build_arn_template("ec2", "vpn-gateway/{child.VpnGatewayId}")),
-            "traffic through the gateway stops",
+            resources=(_VPC_ARN, build_arn_template("ec2", "vpn-gateway/{child.VpnGatewayId}")),
+            warning="traffic through the gateway stops",
         ),
     ),
     _build_vpc_collection(
@@ -150,8 +153,8 @@ VPC_CHILDREN = (
         effect="An added peering connection links the VPC to another VPC",
         removal=Removal(
             Write("DeleteVpcPeeringConnection", {"VpcPeeringConnectionId": "{child.VpcPeeringConnectionId}"}),
-            ("arn:{partition}:ec2:*:*:vpc-peering-connection/{child.VpcPeeringConnectionId}",),
-            "traffic between the VPCs stops",
+            resources=("arn:{partition}:ec2:*:*:vpc-peering-connection/{child.VpcPeeringConnectionId}",),
+            warning="traffic between the VPCs stops",
         ),
     ),
     _build_vpc_collection(
@@ -170,8 +173,10 @@ VPC_CHILDREN = (
                 "DeleteTransitGatewayVpcAttachment",
                 {"TransitGatewayAttachmentId": "{child.TransitGatewayAttachmentId}"},
             ),
-            ("arn:{partition}:ec2:{region}:*:transit-gateway-attachment/{child.TransitGatewayAttachmentId}",),
-            "traffic through the transit gateway stops",
+            resources=(
+                "arn:{partition}:ec2:{region}:*:transit-gateway-attachment/{child.TransitGatewayAttachmentId}",
+            ),
+            warning="traffic through the transit gateway stops",
         ),
     ),
     _build_vpc_collection(
@@ -188,8 +193,8 @@ VPC_CHILDREN = (
         effect="An added endpoint connects the VPC to a service",
         removal=Removal(
             Write("DeleteVpcEndpoints", {"VpcEndpointIds": ["{child.VpcEndpointId}"]}),
-            (build_arn_template("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
-            "traffic through the endpoint stops",
+            resources=(build_arn_template("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
+            warning="traffic through the endpoint stops",
         ),
     ),
 )
@@ -254,8 +259,8 @@ ROUTE_TABLE_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::EC2::Route",
-                "RouteTableId",
-                lambda record: [
+                parent="RouteTableId",
+                keys=lambda record: [
                     _get_destination(record.properties),
                     normalize_cidr(record.physical_id.rpartition("|")[2]),
                 ],
@@ -270,7 +275,7 @@ ROUTE_TABLE_CHILDREN = (
             *(
                 DeclaredBy(
                     "AWS::FSx::FileSystem",
-                    f"{block}.RouteTableIds",
+                    parent=f"{block}.RouteTableIds",
                     creates=partial(_is_floating_route, block),
                     is_implied=True,
                 )
@@ -283,8 +288,8 @@ ROUTE_TABLE_CHILDREN = (
         is_public=_is_internet_route,
         removal=Removal(
             Write("DeleteRoute", _build_delete_route_request),
-            (build_arn_template("ec2", "route-table/{id}"),),
-            "traffic to the destination takes another route or is dropped",
+            resources=(build_arn_template("ec2", "route-table/{id}"),),
+            warning="traffic to the destination takes another route or is dropped",
         ),
     ),
 )
@@ -325,8 +330,8 @@ NETWORK_ACL_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::EC2::NetworkAclEntry",
-                "NetworkAclId",
-                lambda record: [_identify_entry(record.properties)],
+                parent="NetworkAclId",
+                keys=lambda record: [_identify_entry(record.properties)],
                 values=_pair_entry_values,
             ),
         ),
@@ -339,8 +344,8 @@ NETWORK_ACL_CHILDREN = (
                 "DeleteNetworkAclEntry",
                 {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
             ),
-            (build_arn_template("ec2", "network-acl/{id}"),),
-            "the traffic that the entry allows or denies is evaluated by later entries",
+            resources=(build_arn_template("ec2", "network-acl/{id}"),),
+            warning="the traffic that the entry allows or denies is evaluated by later entries",
             in_bulk=True,
         ),
     ),

@@ -29,7 +29,12 @@ def build_id_batch(items_path: str, item_name: str, filter_name: str, name: Any 
     """Declare a batch that filters by id. With an id list, one deleted resource would fail the request."""
     params = {"Filters": [{"Name": filter_name, "Values": RESOURCE_NAMES}]}
     return BatchRead(
-        f"Describe{items_path}", params, items_path, item_name, name=name, max_names=_MAX_FILTER_VALUES
+        f"Describe{items_path}",
+        params,
+        items_path=items_path,
+        item_name=item_name,
+        name=name,
+        max_names=_MAX_FILTER_VALUES,
     )
 
 

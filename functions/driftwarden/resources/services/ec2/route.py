@@ -106,7 +106,11 @@ def _finalize_replace_request(update: ResourceUpdate, request: dict[str, Any]) -
 
 
 def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
-    """Select the baseline's single target. EC2 returns an instance together with its network interface."""
+    """Return the field and value of the one target to restore.
+
+    Among the drifted targets with an expected value, those in the template take precedence. EC2 returns an
+    instance together with its network interface, so that pair counts as the instance.
+    """
     configured = {
         name: update.get_desired(name)
         for name in _ALL_TARGETS
@@ -133,6 +137,7 @@ _TARGET = Prop(write=_REPLACE, warn=_REROUTE_WARNING)
 
 
 def _build_route_id(route: DeployedResource) -> str:
+    """Build `table|destination`. A placeholder that ends with `=` is empty if the property is missing."""
     destination = route.fill(
         "{props.DestinationCidrBlock=}{props.DestinationIpv6CidrBlock=}{props.DestinationPrefixListId=}"
     )

@@ -1,4 +1,8 @@
-"""Security groups, and the rules that are declared as resources of their own."""
+"""Security groups, and the rules that are declared as resources of their own.
+
+A rule is identified by its protocol, ports and peer (its source or destination). `SECURITY_GROUP` reads all
+rules of a group. `SECURITY_GROUP_INGRESS` finds its one rule in the same response.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +47,7 @@ _NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
 
 
 def _split_declared_rules(declared: Any, captured: Any) -> Any:
+    """Split each declared rule that has several peers into one rule per peer, as EC2 stores them."""
     if not (isinstance(declared, list) and all(isinstance(rule, Mapping) for rule in declared)):
         return declared
     return [part for rule in declared for part in split_by_peer(rule)]
@@ -84,6 +89,7 @@ def _allows_all(rule: Mapping[str, Any]) -> bool:
 
 
 _VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions", "RevokeSecurityGroup")
+"""The operations for missing, reworded and extra rules. The order must match the result of `_diff_rules`."""
 
 
 def _set_rules(name: str, update: ResourceUpdate) -> None:
@@ -101,7 +107,11 @@ _ALREADY_APPLIED_CODES: Final = ("InvalidPermission.Duplicate", "InvalidPermissi
 
 
 def _check_egress_remains(update: ResourceUpdate) -> None:
-    """Fail if the revert would unintentionally remove all egress."""
+    """Fail if the revert would unintentionally remove all egress.
+
+    If the template declares no egress, `_read_egress` hides the default allow-all rule, so a revert does not
+    restore it. If someone replaced that rule with others, revoking those would leave none.
+    """
     name = "SecurityGroupEgress"
     undeclared = not isinstance(update.record.properties.get(name), list)
     if update.differs(name) and undeclared and update.is_unset(name):
@@ -182,7 +192,10 @@ _GROUPS: Final = build_id_batch("SecurityGroups", "GroupId", "group-id", "{id.0}
 
 
 def _get_initial_egress(live: Mapping[str, Any]) -> list[Any]:
-    """A new group allows all outbound traffic, over IPv6 too if its VPC has an IPv6 range."""
+    """Return the default egress rules that the group has, or the IPv4 one if it has neither.
+
+    A new group allows all outbound traffic, over IPv6 too if its VPC has an IPv6 range.
+    """
     rules = [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}, {"IpProtocol": "-1", "CidrIpv6": "::/0"}]
     keys = set(map(format_rule_key, list_or_empty(live.get("SecurityGroupEgress"))))
     return [rule for rule in rules if format_rule_key(rule) in keys] or rules[:1]
@@ -257,6 +270,7 @@ def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
     rule = _select_rule(list(flatten_permissions(permissions, SOURCES)), context)
     if rule is ABSENT:
         return rule
+    # `OfGroup` is not an EC2 field. It passes the name to `_read_group_name`.
     return rule | {"OfGroup": groups[0].get("GroupName")}
 
 
@@ -269,7 +283,11 @@ def _read_group_name(context: ResourceRead) -> Any:
 
 
 def _select_rule(rules: list[Rule], context: ResourceRead) -> Any:
-    """Select the rule with the declared source, else with the captured one. Without either, use the first."""
+    """Select this resource's rule among those with its protocol and ports, or return ABSENT.
+
+    The source to look for comes from the template, or else from what cdkd read after the deploy (`observed`).
+    If there are several sources, their rules are merged into one. If there is none, the first rule is used.
+    """
     for recorded in (context.properties, context.record.observed or {}):
         if any(recorded.get(name) for name in _SOURCE_NAMES - _NON_IDENTIFYING_FIELDS):
             merged: Rule = {}

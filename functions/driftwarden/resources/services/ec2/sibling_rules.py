@@ -44,7 +44,11 @@ def is_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bo
 
 
 def _fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
-    """Let each unknown or secret value stand for one live value, but never for "any" address or protocol."""
+    """Return whether a live rule can be the declared one, of which some values are unknown or secret.
+
+    Each such placeholder takes the live rule's value. One that is used twice, as for both ports, must stand
+    for the same value. None may stand for "any" address or protocol, so that an open rule is still reported.
+    """
     values = {value: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
     known = dict(declared)
     for name, value in declared.items():
@@ -60,6 +64,7 @@ def _is_hidden_text(value: Any) -> bool:
 
 
 def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
+    """Build a predicate for live rules. A rule with hidden values can fit many, but explains only one."""
     if is_hidden(pick_present(declared, *_KEY_FIELDS)):
         return MatchOne(partial(_fits_declared_rule, declared))
     return partial(is_declared_rule, declared)

@@ -74,8 +74,8 @@ _CLUSTER_CHILDREN = (
         identity=lambda service: service["serviceArn"].rpartition("/")[2],
         describe=_describe_service,
         declared_by=(
-            DeclaredBy("AWS::ECS::Service", "Cluster", _get_service_names),
-            DeclaredBy("AWS::ECS::ExpressGatewayService", "Cluster", _get_service_names),
+            DeclaredBy("AWS::ECS::Service", parent="Cluster", keys=_get_service_names),
+            DeclaredBy("AWS::ECS::ExpressGatewayService", parent="Cluster", keys=_get_service_names),
         ),
         created_by="CreateService",
         effect="An added service runs tasks in the cluster",
@@ -100,8 +100,8 @@ CLUSTER = ParentType(
         BatchRead(
             "DescribeClusters",
             {"clusters": RESOURCE_NAMES, "include": ["TAGS", "SETTINGS", "CONFIGURATIONS"]},
-            "clusters",
-            "clusterName",
+            items_path="clusters",
+            item_name="clusterName",
             name=requests.get_resource_name,
             max_names=100,
         ),

@@ -62,6 +62,7 @@ def _read_placement(context: ResourceRead) -> Any:
 
 
 def _read_capacity_providers(context: ResourceRead) -> Any:
+    """Read the strategy. An empty one is omitted for a service that has a launch type."""
     strategy = context.get("main.capacityProviderStrategy", [])
     if strategy or not context.get("main.launchType", ""):
         return capitalize_keys()(strategy)
@@ -166,6 +167,7 @@ def _find_default_strategy(record: ResourceState, _: SiblingLookup) -> Iterator[
 
 
 def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[str, ...]]:
+    """Yield the AWS CLI arguments that replace the tasks. The operator fills in the upper-case words."""
     # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
     *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
     *prefix, name = service.split("/")
@@ -239,8 +241,8 @@ SERVICE = ResourceType(
         BatchRead(
             "DescribeServices",
             {"cluster": _get_cluster, "services": RESOURCE_NAMES, "include": ["TAGS"]},
-            "services",
-            "serviceName",
+            items_path="services",
+            item_name="serviceName",
             name=requests.get_resource_name,
             max_names=10,
         ),

@@ -90,8 +90,8 @@ LOAD_BALANCER_CHILDREN = (
         is_public=_is_public_listener,
         removal=Removal(
             Write("DeleteListener", {"ListenerArn": "{child.ListenerArn}"}),
-            ("{child.ListenerArn}",),
-            "connections to the port fail",
+            resources=("{child.ListenerArn}",),
+            warning="connections to the port fail",
             refuse=_get_removal_refusal,
         ),
     ),
@@ -114,8 +114,8 @@ LISTENER_CHILDREN = (
         effect="An added rule can reroute requests or bypass authentication",
         removal=Removal(
             Write("DeleteRule", {"RuleArn": "{child.RuleArn}"}),
-            ("{child.RuleArn}",),
-            "matching requests are handled by later rules",
+            resources=("{child.RuleArn}",),
+            warning="matching requests are handled by later rules",
         ),
     ),
     ChildCollection(
@@ -125,9 +125,9 @@ LISTENER_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::ElasticLoadBalancingV2::ListenerCertificate",
-                "ListenerArn",
-                _get_certificates,
-                "CertificateArn",
+                parent="ListenerArn",
+                keys=_get_certificates,
+                child_key="CertificateArn",
             ),
         ),
         # The default certificate can be listed twice, once with IsDefault false (API reference).
@@ -140,8 +140,8 @@ LISTENER_CHILDREN = (
                 "RemoveListenerCertificates",
                 {"ListenerArn": "{id}", "Certificates": [{"CertificateArn": "{child.CertificateArn}"}]},
             ),
-            ("{id}",),
-            "TLS connections for the certificate's domains fail",
+            resources=("{id}",),
+            warning="TLS connections for the certificate's domains fail",
         ),
     ),
 )

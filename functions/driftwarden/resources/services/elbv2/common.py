@@ -26,7 +26,13 @@ def build_tags_call(not_found_codes: tuple[str, ...]) -> Call:
 
 def build_arn_batch(operation: str, arn_field: str, result_path: str, name_path: str) -> BatchRead:
     """Build a batch read by ARN. One deleted resource fails the whole request."""
-    return BatchRead(operation, {arn_field: RESOURCE_NAMES}, result_path, name_path, max_names=_MAX_ARNS)
+    return BatchRead(
+        operation,
+        {arn_field: RESOURCE_NAMES},
+        items_path=result_path,
+        item_name=name_path,
+        max_names=_MAX_ARNS,
+    )
 
 
 TAGS_BATCH: Final = build_arn_batch("DescribeTags", "ResourceArns", "TagDescriptions", "ResourceArn")

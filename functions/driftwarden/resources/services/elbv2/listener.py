@@ -38,7 +38,8 @@ def _modify_listener(update: ResourceUpdate) -> None:
         value = _build_request_field(name, update)
         if value is not ABSENT:
             request[name] = value
-    if len(request) > 1:
+    has_changes = len(request) > 1
+    if has_changes:
         update.call("ModifyListener", request)
     if secure and update.differs("Certificates"):
         _set_additional_certificates(update)
@@ -82,6 +83,7 @@ def _get_default_certificate(certificates: Any) -> Any:
 
 
 def _build_certificates(update: ResourceUpdate) -> Any:
+    """Return the default certificate for ModifyListener, or ABSENT if it is unchanged."""
     desired, live = map(_get_default_certificate, update.get_values("Certificates"))
     if desired is ABSENT:
         raise UpdateFailed("the expected values have no certificate for this HTTPS or TLS listener")
@@ -96,6 +98,7 @@ def _list_certificate_arns(listener: Properties) -> list[str]:
 
 
 def _set_additional_certificates(update: ResourceUpdate) -> None:
+    """Add and remove the certificates other than the default, which ModifyListener sets."""
     desired = _list_certificate_arns(update.desired)
     live = _list_certificate_arns(update.live)
     default, live_default = map(_get_default_certificate, update.get_values("Certificates"))

@@ -36,6 +36,7 @@ def _read_targets(context: ResourceRead) -> Any:
 
 
 def _convert_target(target: Mapping[str, Any], context: ResourceRead) -> dict[str, Any]:
+    """Convert a target. The group's own port and the zone "all" are omitted, unless they are declared."""
     result: dict[str, Any] = pick("Id")(target)
     if target.get("Port") not in (None, context.get("main.Port")):
         result["Port"] = target["Port"]
@@ -107,7 +108,11 @@ def _find_managed_targets(record: ResourceState, stack: SiblingLookup) -> Iterat
 def _build_health_check_default(
     fallback: Any, *, for_lambda: Any = ABSENT, **by_protocol: Any
 ) -> Callable[[Mapping[str, Any]], Any]:
-    """Build a function that selects a health check default by target type and protocol."""
+    """Build a function that selects a health check default by target type and protocol.
+
+    For example, `(30, for_lambda=35, GENEVE=10)` gives 35 for Lambda targets, 10 for the protocol GENEVE, and
+    otherwise 30. ABSENT means that no default is known.
+    """
 
     def get_default(group: Mapping[str, Any]) -> Any:
         if group.get("TargetType") == "lambda":

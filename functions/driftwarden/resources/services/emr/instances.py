@@ -1,4 +1,9 @@
-"""Read and resize the instance groups and fleets of an EMR cluster."""
+"""Read and resize the instance groups and fleets of an EMR cluster.
+
+`kind` is "InstanceGroup" or "InstanceFleet", from which field names such as `CoreInstanceGroup` are built. An
+entry is one group or fleet as EMR lists it, and `declared` is its counterpart in the template. Uncaptured
+fields are those that cdkd does not record after a deploy, so only the template gives them an expected value.
+"""
 
 from __future__ import annotations
 
@@ -199,7 +204,10 @@ def resize(update: ResourceUpdate) -> None:
 def _find_changed_sizes(
     update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
 ) -> list[dict[str, Any]]:
-    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name."""
+    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name.
+
+    `fields` maps each size property to its field in an entry. The master is never resized.
+    """
     desired = update.desired["Instances"]
     tasks_by_name = {item.get("Name"): item for item in desired.get(f"Task{kind}s", ())}
 

@@ -56,7 +56,7 @@ def _omit_empty_queue(queue: Mapping[str, Any]) -> Any:
     return ABSENT
 
 
-def _owns_policy(bus: ResourceState) -> bool:
+def _declares_policy(bus: ResourceState) -> bool:
     """Return whether the policy as a whole is declared, rather than merely captured."""
     return bool(bus.properties.get("Policy"))
 
@@ -66,34 +66,36 @@ _GET_BUS_POLICY = Call(
     {"Name": "{id}"},
     result_path="Policy",
     cached_path="main.Policy",
-    when=lambda read: bool(read.get("live.Policy", None)) and not _owns_policy(read.record),
+    when=lambda read: bool(read.get("live.Policy", None)) and not _declares_policy(read.record),
 )
 
 
 def _resolve_attached_statements(value: ControlledValue) -> Any:
-    """Expect the statements of any stack's EventBusPolicy resources as they are now, not as captured.
+    """Return the expected policy of a bus, to which EventBusPolicy resources of any stack add statements.
 
-    A captured statement that is gone is no longer expected, unless the policy is declared.
+    Those attached statements are expected as they are now. The bus's own statements stay as expected. If the
+    template has no `Policy`, the expected one was only recorded after a deploy. A statement that is gone is
+    then no longer expected, and if none of its own remain, no policy is (ABSENT).
     """
     expected = get_list(value.expected, "Statement")
     actual = get_list(value.actual, "Statement")
     if not expected or expected == actual:
         return value.expected
 
-    attached = {
+    attached_ids = {
         other.properties.get("StatementId")
         for other in value.all_stacks.find_by_type("AWS::Events::EventBusPolicy")
         if refers_to(other.properties.get("EventBusName"), value.record, "Name")
     }
-    if not _owns_policy(value.record):
+    if not _declares_policy(value.record):
         live_ids = {get_path(item, "Sid") for item in actual}
         expected = [item for item in expected if get_path(item, "Sid") in live_ids]
 
-    own = [item for item in expected if get_path(item, "Sid") not in attached]
-    foreign = [item for item in actual if get_path(item, "Sid") in attached]
+    own = [item for item in expected if get_path(item, "Sid") not in attached_ids]
+    attached = [item for item in actual if get_path(item, "Sid") in attached_ids]
     # Without an expected policy, the collection PolicyStatements checks each statement.
-    if own or _owns_policy(value.record):
-        return {**value.expected, "Statement": [*own, *foreign]}
+    if own or _declares_policy(value.record):
+        return {**value.expected, "Statement": [*own, *attached]}
     return ABSENT
 
 
@@ -106,15 +108,17 @@ _EVENT_BUS_CHILDREN = (
         list_children=lambda read: parse_statements(read.fetch(_GET_BUS_POLICY)),
         identity="Sid",
         declared_by=(
-            DeclaredBy("AWS::Events::EventBusPolicy", "EventBusName", "StatementId", values=pair_grant),
+            DeclaredBy(
+                "AWS::Events::EventBusPolicy", parent="EventBusName", keys="StatementId", values=pair_grant
+            ),
         ),
         unless_reported="Policy",
         created_by="PutPermission",
         effect="An added statement changes who can use the bus",
         removal=Removal(
             Write("RemovePermission", {"EventBusName": "{id}", "StatementId": "{child.Sid}"}),
-            ("*",),
-            "the statement no longer applies",
+            resources=("*",),
+            warning="the statement no longer applies",
             in_bulk=True,
         ),
     ),
@@ -125,7 +129,7 @@ _EVENT_BUS_CHILDREN = (
         describe=lambda rule, read: {"Targets": read.fetch(_LIST_RULE_TARGETS, Rule=rule["Name"])},
         declared_by=(
             DeclaredBy("AWS::Events::Rule", child_key="Arn", values=pair_sets("Targets[*].Arn")),
-            DeclaredBy("AWS::Events::Rule", "EventBusName", "Name"),
+            DeclaredBy("AWS::Events::Rule", parent="EventBusName", keys="Name"),
         ),
         # Archives, schema discovery and other services create managed rules.
         is_implicit=lambda rule, _: bool(rule.get("ManagedBy")),
@@ -133,8 +137,8 @@ _EVENT_BUS_CHILDREN = (
         effect="An added rule forwards events from the bus",
         removal=Removal(
             Write("DeleteRule", {"EventBusName": "{id}", "Name": "{child.Name}"}),
-            ("{child.Arn}",),
-            "the rule's targets stop receiving events",
+            resources=("{child.Arn}",),
+            warning="the rule's targets stop receiving events",
             prepare=Write(
                 "RemoveTargets",
                 {

@@ -110,7 +110,10 @@ def _validate_rule(update: ResourceUpdate) -> None:
 
 
 def _needs_only_toggle(update: ResourceUpdate) -> bool:
-    """Match a rule with a role that was only enabled or disabled. PutRule would need `iam:PassRole`."""
+    """Match a rule with a role that was only enabled or disabled. PutRule would need `iam:PassRole`.
+
+    Such a rule is reverted with EnableRule or DisableRule instead. Tags and targets have their own writes.
+    """
     states = {update.live.get("State"), update.desired.get("State")}
     is_only_change = update.drifted - {"Tags", "Targets"} == {"State"}
     return is_only_change and states == {"ENABLED", "DISABLED"} and not update.is_unset("RoleArn")
@@ -185,8 +188,8 @@ RULE = ResourceType(
         BatchRead(
             "ListRules",
             {"EventBusName": _get_bus_name},
-            "Rules",
-            "Name",
+            items_path="Rules",
+            item_name="Name",
             name=_get_rule_name,
             response_builders={"DescribeRule": lambda item, _: item},
             paginate=True,

@@ -77,6 +77,7 @@ def _can_crawl(crawler: ResourceState, table: ResourceState) -> bool:
 
 
 def _can_change_columns(crawler: ResourceState, before: Any, after: Any) -> bool:
+    """Return whether the crawler can make this change. MergeNewColumns only adds, and LOG changes nothing."""
     if "MergeNewColumns" in str(crawler.properties.get("Configuration")):
         return all(column in list_or_empty(after) for column in list_or_empty(before))
     return bool(get_setting(crawler, "SchemaChangePolicy.UpdateBehavior") != "LOG")

@@ -52,8 +52,8 @@ USER_CHILDREN = (
         effect="An added access key gives long-term access as this user",
         removal=Removal(
             Write("UpdateAccessKey", {**_USER, "AccessKeyId": "{child.AccessKeyId}", "Status": "Inactive"}),
-            _ARNS,
-            "the key is deactivated, not deleted; requests signed with it fail",
+            resources=_ARNS,
+            warning="the key is deactivated, not deleted; requests signed with it fail",
             in_bulk=True,
         ),
     ),
@@ -66,8 +66,8 @@ USER_CHILDREN = (
         effect="The user can now sign in to the console",
         removal=Removal(
             Write("DeleteLoginProfile", _USER),
-            _ARNS,
-            "the user can no longer sign in to the console",
+            resources=_ARNS,
+            warning="the user can no longer sign in to the console",
             in_bulk=True,
         ),
     ),
@@ -89,12 +89,14 @@ GROUP_CHILDREN = (
         identity="UserName",
         omit=("CreateDate", "PasswordLastUsed"),
         declared_by=(
-            DeclaredBy("AWS::IAM::User", "Groups", ignore_case=True),
+            DeclaredBy("AWS::IAM::User", parent="Groups", ignore_case=True),
             DeclaredBy(
                 "AWS::IAM::UserToGroupAddition",
-                "GroupName",
-                lambda record: [str(name).lower() for name in list_or_empty(record.properties.get("Users"))],
-                lambda user: user["UserName"].lower(),
+                parent="GroupName",
+                keys=lambda record: [
+                    str(name).lower() for name in list_or_empty(record.properties.get("Users"))
+                ],
+                child_key=lambda user: user["UserName"].lower(),
                 ignore_case=True,
             ),
         ),
@@ -103,8 +105,11 @@ GROUP_CHILDREN = (
         effect="An added member has all permissions of the group",
         removal=Removal(
             Write("RemoveUserFromGroup", {"GroupName": "{id}", "UserName": "{child.UserName}"}),
-            ("arn:{partition}:iam::{account}:group/{id}", "arn:{partition}:iam::{account}:group/*/{id}"),
-            "the group's grants and denials no longer apply to the user",
+            resources=(
+                "arn:{partition}:iam::{account}:group/{id}",
+                "arn:{partition}:iam::{account}:group/*/{id}",
+            ),
+            warning="the group's grants and denials no longer apply to the user",
             in_bulk=True,
         ),
     ),

@@ -1,4 +1,8 @@
-"""IAM inline and managed policies."""
+"""IAM inline and managed policies.
+
+A principal is a role, group or user, and `kind` says which. An `AWS::IAM::Policy` puts a separate copy of its
+document on each principal, so each copy can drift by itself.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +83,7 @@ def _fetch_document(context: ResourceRead, operation: str, params: Mapping[str, 
 
 
 def _put_documents(update: ResourceUpdate) -> None:
-    """Write the policy to each principal whose copy differs."""
+    """Write the policy to each principal whose copy differs, and delete it from unexpected principals."""
     desired = update.desired.get("PolicyDocument")
     name = update.id.split(":", 1)[0]
     if not desired:
@@ -154,7 +158,7 @@ def _set_document(update: ResourceUpdate) -> None:
 
 def _build_attach_write(kind: str) -> ListWrite:
     """Build an attach-only write, since principals outside the stack may use the policy too."""
-    return ListWrite(f"Attach{kind}Policy", "", {"PolicyArn": "{id}"}, add_path=f"{kind}Name")
+    return ListWrite(f"Attach{kind}Policy", remove="", params={"PolicyArn": "{id}"}, add_path=f"{kind}Name")
 
 
 _ATTACHED_ELSEWHERE: Final = RevertWarning(

@@ -30,11 +30,12 @@ from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 
 
 def _build_inline_policies_reader(
-    operation: str, principal: str, siblings: str
+    operation: str, name_parameter: str, principals_property: str
 ) -> Callable[[ResourceRead], Any]:
     """Build a reader that returns inline policies in template order, then undeclared ones by name.
 
-    Policies owned by an AWS::IAM::Policy in the stack are omitted.
+    Policies owned by an AWS::IAM::Policy in the stack are omitted. For a role, `name_parameter` is
+    "RoleName", and `principals_property` is "Roles", the list in which such a policy names it.
     """
 
     def read(context: ResourceRead) -> Any:
@@ -42,11 +43,11 @@ def _build_inline_policies_reader(
         if names is ABSENT:
             return ABSENT
 
-        own_names = set(names) - get_sibling_policy_names(context, siblings)
+        own_names = set(names) - get_sibling_policy_names(context, principals_property)
         found = []
         for name in _sort_in_template_order(own_names, context):
             response = context.call(
-                operation, {principal: context.id, "PolicyName": name}, not_configured_codes=NOT_FOUND
+                operation, {name_parameter: context.id, "PolicyName": name}, not_configured_codes=NOT_FOUND
             )
             if response is ABSENT:
                 return ABSENT
@@ -77,8 +78,8 @@ def _build_details_batch(kind: str, **extra_responses: Callable[[Any, Any], Any]
     return BatchRead(
         "GetAccountAuthorizationDetails",
         {"Filter": [kind], "MaxItems": 1000},
-        f"{kind}DetailList",
-        f"{kind}Name",
+        items_path=f"{kind}DetailList",
+        item_name=f"{kind}Name",
         response_builders={
             f"ListAttached{kind}Policies": lambda item, _: {
                 "AttachedPolicies": item["AttachedManagedPolicies"]
@@ -99,8 +100,8 @@ def _build_list_batch(kind: str, *joined: str) -> BatchRead:
     return BatchRead(
         f"List{kind}s",
         {"MaxItems": 1000},
-        f"{kind}s",
-        f"{kind}Name",
+        items_path=f"{kind}s",
+        item_name=f"{kind}Name",
         response_builders={f"Get{kind}": lambda item, _: {kind: item}},
         joined_fields={"GetAccountAuthorizationDetails": joined},
         paginate=True,

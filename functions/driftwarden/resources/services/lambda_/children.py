@@ -1,4 +1,7 @@
-"""Permissions, URLs, event source mappings, destinations and aliases of functions and layers."""
+"""Permissions, URLs, event source mappings, destinations and aliases of functions and layers.
+
+A qualifier is the alias or version that a child belongs to. `$LATEST` stands for the function itself.
+"""
 
 from __future__ import annotations
 
@@ -71,8 +74,10 @@ def _format_permission(qualifier: str, statement_id: str) -> str:
 
 
 def _get_declared_permission(record: ResourceState) -> list[str]:
+    """Return the key of a declared permission: its statement id, after its alias or version if it has one."""
     function = record.properties.get("FunctionName")
     if has_unknown(function):
+        # The unknown value may include an alias, so the key must stay unknown too.
         qualifier = str(function)
     else:
         qualifier = _parse_qualifier(function)
@@ -112,13 +117,16 @@ FUNCTION_CHILDREN = (
         ),
         declared_by=(
             DeclaredBy(
-                "AWS::Lambda::Permission", "FunctionName", _get_declared_permission, values=pair_grant
+                "AWS::Lambda::Permission",
+                parent="FunctionName",
+                keys=_get_declared_permission,
+                values=pair_grant,
             ),
             DeclaredBy(
                 "AWS::Lambda::ResourcePolicy",
-                "ResourceArn",
-                lambda record: [_parse_qualifier(record.physical_id)],
-                _get_qualifier,
+                parent="ResourceArn",
+                keys=lambda record: [_parse_qualifier(record.physical_id)],
+                child_key=_get_qualifier,
             ),
         ),
         created_by="AddPermission",
@@ -128,8 +136,8 @@ FUNCTION_CHILDREN = (
                 "RemovePermission",
                 lambda read: _build_qualified_request(read) | {"StatementId": read.get("child.Sid")},
             ),
-            _ARNS,
-            "the principal can no longer invoke the function",
+            resources=_ARNS,
+            warning="the principal can no longer invoke the function",
             in_bulk=True,
         ),
     ),
@@ -141,9 +149,9 @@ FUNCTION_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::Lambda::Url",
-                "TargetFunctionArn",
-                _get_declared_qualifier,
-                _get_qualifier,
+                parent="TargetFunctionArn",
+                keys=_get_declared_qualifier,
+                child_key=_get_qualifier,
                 values=pair_fields("AuthType"),
             ),
         ),
@@ -152,8 +160,8 @@ FUNCTION_CHILDREN = (
         is_public=lambda url: url.get("AuthType") == "NONE",
         removal=Removal(
             Write("DeleteFunctionUrlConfig", _build_qualified_request),
-            _ARNS,
-            "the URL stops working, and a new one gets a different address",
+            resources=_ARNS,
+            warning="the URL stops working, and a new one gets a different address",
         ),
     ),
     ChildCollection(
@@ -172,8 +180,8 @@ FUNCTION_CHILDREN = (
         effect="An added event source invokes the function",
         removal=Removal(
             Write("DeleteEventSourceMapping", {"UUID": "{child.UUID}"}),
-            (build_arn_template("lambda", "event-source-mapping:{child.UUID}"),),
-            "the function stops consuming the source and loses its position in a stream",
+            resources=(build_arn_template("lambda", "event-source-mapping:{child.UUID}"),),
+            warning="the function stops consuming the source and loses its position in a stream",
         ),
     ),
     ChildCollection(
@@ -184,9 +192,9 @@ FUNCTION_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::Lambda::EventInvokeConfig",
-                "FunctionName",
-                _get_declared_qualifier,
-                _get_qualifier,
+                parent="FunctionName",
+                keys=_get_declared_qualifier,
+                child_key=_get_qualifier,
                 values=pair_sets("DestinationConfig.*.Destination"),
             ),
         ),
@@ -194,8 +202,8 @@ FUNCTION_CHILDREN = (
         effect="Asynchronous invocations have added destinations or retry settings",
         removal=Removal(
             Write("DeleteFunctionEventInvokeConfig", _build_qualified_request),
-            _ARNS,
-            "the destinations stop receiving invocation records",
+            resources=_ARNS,
+            warning="the destinations stop receiving invocation records",
         ),
     ),
     ChildCollection(
@@ -203,14 +211,14 @@ FUNCTION_CHILDREN = (
         calls=(_LIST_ALIASES, _GET_POLICY, _LIST_MAPPINGS, _LIST_URLS, _LIST_INVOKE_CONFIGS),
         identity="Name",
         omit=("RevisionId",),
-        declared_by=(DeclaredBy("AWS::Lambda::Alias", "FunctionName", "Name"),),
+        declared_by=(DeclaredBy("AWS::Lambda::Alias", parent="FunctionName", keys="Name"),),
         created_by="CreateAlias",
         level=SeverityLevel.MEDIUM,
         effect="An added alias can route callers to another version",
         removal=Removal(
             Write("DeleteAlias", {**_FUNCTION, "Name": "{child.Name}"}),
-            _ARNS,
-            "callers of the alias fail",
+            resources=_ARNS,
+            warning="callers of the alias fail",
             has_dependents=_is_alias_in_use,
         ),
     ),
@@ -232,8 +240,8 @@ LAYER_CHILDREN = (
         declared_by=(
             DeclaredBy(
                 "AWS::Lambda::LayerVersionPermission",
-                "LayerVersionArn",
-                lambda record: [record.physical_id.rpartition("#")[2]],
+                parent="LayerVersionArn",
+                keys=lambda record: [record.physical_id.rpartition("#")[2]],
                 values=pair_grant,
             ),
         ),
@@ -244,8 +252,8 @@ LAYER_CHILDREN = (
                 "RemoveLayerVersionPermission",
                 lambda read: _build_layer_request(read) | {"StatementId": read.get("child.Sid")},
             ),
-            ("{id}",),
-            "the principal can no longer deploy functions with the layer",
+            resources=("{id}",),
+            warning="the principal can no longer deploy functions with the layer",
             in_bulk=True,
         ),
     ),

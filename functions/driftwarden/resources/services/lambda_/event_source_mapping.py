@@ -27,8 +27,8 @@ from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 
 _SERVICE_IN_ARN: Final = 2
-_BATCH_SOURCES: Final = frozenset({"sqs", "kinesis", "dynamodb"})
-_SECURED_SOURCES: Final = frozenset({"kafka", "mq", "documentdb"})
+_SOURCES_WITH_RESPONSE_TYPES: Final = frozenset({"sqs", "kinesis", "dynamodb"})
+_SOURCES_WITH_ACCESS_CONFIGURATIONS: Final = frozenset({"kafka", "mq", "documentdb"})
 _KAFKA_BLOCKS: Final = (
     "SelfManagedEventSource",
     "SelfManagedKafkaEventSourceConfig",
@@ -166,7 +166,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             warn="events go to a different function",
         ),
         "FunctionResponseTypes": Prop(
-            read=_build_list_reader("FunctionResponseTypes", _BATCH_SOURCES),
+            read=_build_list_reader("FunctionResponseTypes", _SOURCES_WITH_RESPONSE_TYPES),
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             unset=[],
@@ -206,7 +206,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "SelfManagedKafkaEventSourceConfig": Prop(write=_EVENT_SOURCE_MAPPING),
         "SelfManagedKafkaEventSourceConfig.ConsumerGroupId": Prop(refuse=_GROUP_IS_FIXED),
         "SourceAccessConfigurations": Prop(
-            read=_build_list_reader("SourceAccessConfigurations", _SECURED_SOURCES),
+            read=_build_list_reader("SourceAccessConfigurations", _SOURCES_WITH_ACCESS_CONFIGURATIONS),
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             unset=[],

@@ -74,7 +74,7 @@ PERMISSION = ResourceType(
     not_found_codes=_NOT_FOUND,
     calls=(Call("GetPolicy", {"FunctionName": "{props.FunctionName}"}, result_path=_find_statement),),
     # One policy contains all permissions of a function.
-    batches=(BatchRead("GetPolicy", {"FunctionName": "{props.FunctionName}"}, "", ""),),
+    batches=(BatchRead("GetPolicy", {"FunctionName": "{props.FunctionName}"}, items_path="", item_name=""),),
     properties={
         "Action": Prop(_get_first),
         "EventSourceToken": Prop(_get_first, response_path="Condition.StringEquals.lambda:EventSourceToken"),
@@ -102,6 +102,7 @@ _CORS_LISTS: Final[Mapping[str, list[str]]] = {
     "ExposeHeaders": [],
 }
 _UNQUALIFIED_SEGMENTS: Final = 7
+"""The segments of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`. An eighth is the alias or version."""
 
 
 def _build_url_request(context: ResourceRead) -> dict[str, Any]:
@@ -199,7 +200,7 @@ EVENT_INVOKE_CONFIG = ResourceType(
 
 
 def _is_released_version(value: ControlledValue) -> bool:
-    """Match a published version that is newer than the expected one."""
+    """Match a newer version than the expected one, if CodeDeploy controls the alias."""
     return _is_newer(value.actual, value.expected) and _has_deployment_group(value)
 
 
@@ -255,7 +256,10 @@ _find_scaling_ranges = scaled_by("lambda:function:ProvisionedConcurrency", _is_a
 
 
 def _resolve_scaled_to_zero(value: ControlledValue) -> Any:
-    """Lambda's minimum is 1, so scaling to 0 deletes the configuration."""
+    """Return the expected provisioned concurrency, or ABSENT if auto scaling can have removed it.
+
+    Lambda's minimum is 1, so scaling to 0 deletes the configuration.
+    """
     if value.actual is not ABSENT or value.expected is ABSENT:
         return value.expected
     ranges = _find_scaling_ranges(value.record, value.all_stacks)

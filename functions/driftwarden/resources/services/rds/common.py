@@ -106,7 +106,9 @@ def build_cluster_calls(tags_path: str = "") -> tuple[Call, ...]:
 def _build_describe_batch(kind: str) -> BatchRead:
     """Build a batch that filters by id, so that deleted resources are omitted without an error."""
     params = {"Filters": [{"Name": f"db-{kind.lower()}-id", "Values": RESOURCE_NAMES}]}
-    return BatchRead(f"DescribeDB{kind}s", params, f"DB{kind}s", f"DB{kind}Identifier", max_names=100)
+    return BatchRead(
+        f"DescribeDB{kind}s", params, items_path=f"DB{kind}s", item_name=f"DB{kind}Identifier", max_names=100
+    )
 
 
 INSTANCES_BATCH: Final = _build_describe_batch("Instance")
@@ -138,7 +140,13 @@ def build_subnet_group_type(name: str, service: str) -> ResourceType:
             build_tags_call("DBSubnetGroupArn", _SUBNET_GROUP_NOT_FOUND),
         ),
         batches=(
-            BatchRead("DescribeDBSubnetGroups", {}, "DBSubnetGroups", "DBSubnetGroupName", paginate=True),
+            BatchRead(
+                "DescribeDBSubnetGroups",
+                {},
+                items_path="DBSubnetGroups",
+                item_name="DBSubnetGroupName",
+                paginate=True,
+            ),
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "subgrp:{id}"), "TagList"),
         ),
         properties={

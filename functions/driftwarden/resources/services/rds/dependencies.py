@@ -1,4 +1,8 @@
-"""The settings of DB instances and clusters that depend on each other."""
+"""The settings of DB instances and clusters that depend on each other.
+
+A `Dependency` applies when a revert changes a field in `on` and the result meets `when`. The fields in its
+first argument must then change too.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.sources import ERROR_MESSAGE
 
 _GP3_THRESHOLDS: Final = {"oracle": 200, "sqlserver": 0}
-_GP3_THRESHOLD: Final = 400
+_DEFAULT_GP3_THRESHOLD: Final = 400
 """The size in GiB below which gp3 has fixed IOPS and throughput (RDS User Guide, "gp3 storage")."""
 
 _STORAGE_FIELDS: Final = frozenset({"AllocatedStorage", "Iops", "StorageThroughput", "StorageType"})
@@ -25,11 +29,11 @@ def _has_provisioned_iops(database: Properties) -> bool:
     if database.get("StorageType") != "gp3":
         return database.get("StorageType") in ("io1", "io2")
     engine = str(database.get("Engine")).partition("-")[0]
-    return get_number(database, "AllocatedStorage", 0) >= _GP3_THRESHOLDS.get(engine, _GP3_THRESHOLD)
+    return get_number(database, "AllocatedStorage", 0) >= _GP3_THRESHOLDS.get(engine, _DEFAULT_GP3_THRESHOLD)
 
 
 def add_required_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-    """Add the unchanged fields without which RDS rejects a change.
+    """Add the unchanged fields without which RDS rejects a change, and drop those that do not apply.
 
     Sources: the ModifyDBInstance reference, AWS's resource provider, and Terraform's aws_db_instance.
     """
@@ -37,6 +41,7 @@ def add_required_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict
     if _STORAGE_FIELDS & request.keys() and _has_provisioned_iops(desired):
         request = {name: desired[name] for name in ("AllocatedStorage", "Iops") if name in desired} | request
     elif desired.get("StorageType") == "gp3":
+        # A small gp3 volume has fixed IOPS and throughput, so neither is sent.
         request = {
             name: value for name, value in request.items() if name not in ("Iops", "StorageThroughput")
         }
@@ -65,6 +70,7 @@ def _lacks_advanced_retention(database: Properties) -> bool:
 
 
 def _build_monitoring_dependencies(flag: str, key: str) -> tuple[Dependency, ...]:
+    """`flag` and `key` name the properties that enable Performance Insights and set its KMS key."""
     return (
         Dependency(
             ("MonitoringRoleArn",),

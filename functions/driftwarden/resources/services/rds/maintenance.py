@@ -1,4 +1,9 @@
-"""Database settings that change through managed upgrades, failover and cluster membership."""
+"""Database settings that change through managed upgrades, failover and cluster membership.
+
+Each `is_*` predicate returns whether such a change explains the live value, which is then not drift. It gets
+the template's value (`declared`), the value to compare with (`expected`) and the live one (`actual`). A
+member is an instance that belongs to a cluster.
+"""
 
 from __future__ import annotations
 
@@ -66,6 +71,11 @@ def _is_undeclared_on_member(value: ControlledValue) -> bool:
 
 
 def _is_inherited(name: str, value: ControlledValue) -> bool:
+    """Return whether the cluster explains a member's undeclared value.
+
+    If the stack's cluster declares a scalar or a list, the live value must equal it. Otherwise, any value of
+    a cluster-only setting is accepted, and no value of an overridable one is.
+    """
     if not _is_undeclared_on_member(value):
         return False
     setting = _get_cluster_setting(value, (_CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS)[name])

@@ -62,7 +62,11 @@ def _get_declared_records(resource: ResourceState) -> list[str]:
 
 
 def _pair_targets(properties: Properties, record: Child) -> Iterator[tuple[list[str], list[str]]]:
-    """Pair where a record points, for a record set, a group or a ChangeResourceRecordSets request."""
+    """Yield the declared and the live targets of a record. A declaration explains it only if they agree.
+
+    `properties` is a group (`RecordSets`), a custom resource's ChangeResourceRecordSets request
+    (`ChangeBatch`), or else a single record set.
+    """
     changes = get_list(properties, "ChangeBatch.Changes")
     candidates = list_or_empty(properties.get("RecordSets")) or [
         get_path(change, "ResourceRecordSet") for change in changes if get_path(change, "Action") != "DELETE"
@@ -105,7 +109,11 @@ def _build_record_declarations(resource_type: str, prefix: str = "") -> list[Dec
     """Declare a type that names its zone by id or by name, in the properties below `prefix`."""
     return [
         DeclaredBy(
-            resource_type, prefix + zone, _get_declared_records, ignore_case=True, values=_pair_targets
+            resource_type,
+            parent=prefix + zone,
+            keys=_get_declared_records,
+            ignore_case=True,
+            values=_pair_targets,
         )
         for zone in ("HostedZoneId", "HostedZoneName")
     ]
@@ -136,8 +144,8 @@ HOSTED_ZONE_CHILDREN = (
                     "ChangeBatch": {"Changes": [{"Action": "DELETE", "ResourceRecordSet": "{child}"}]},
                 },
             ),
-            ("arn:{partition}:route53:::hostedzone/{name}",),
-            "the name stops resolving",
+            resources=("arn:{partition}:route53:::hostedzone/{name}",),
+            warning="the name stops resolving",
         ),
     ),
 )

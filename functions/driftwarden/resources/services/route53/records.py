@@ -31,15 +31,15 @@ _MAX_ITEMS: Final = "5"
 class _RecordSetId(NamedTuple):
     zone: str
     name: str
-    kind: str
+    record_type: str
 
 
 def _build_key_from_state(context: ResourceRead) -> Any:
     """Return the record key, or ABSENT unless the physical id is `zone|name|type`."""
     if len(context.parts) != len(_RecordSetId._fields):
         return ABSENT
-    _, name, kind = context.parts
-    return identify_record({**context.properties, "Name": name, "Type": kind})
+    _, name, record_type = context.parts
+    return identify_record({**context.properties, "Name": name, "Type": record_type})
 
 
 def _read_record_set(context: ResourceRead) -> dict[str, Any]:
@@ -60,7 +60,7 @@ def _find_record(context: ResourceRead, identity: _RecordSetId, set_identifier: 
     request = {
         "HostedZoneId": identity.zone,
         "StartRecordName": _encode_name(identity.name),
-        "StartRecordType": identity.kind,
+        "StartRecordType": identity.record_type,
         "MaxItems": _MAX_ITEMS,
     }
     if isinstance(set_identifier, str):
@@ -75,7 +75,7 @@ def _find_record(context: ResourceRead, identity: _RecordSetId, set_identifier: 
         identifier_matches = (
             not isinstance(set_identifier, str) or record.get("SetIdentifier") == set_identifier
         )
-        if name_matches and identifier_matches and record.get("Type") == identity.kind:
+        if name_matches and identifier_matches and record.get("Type") == identity.record_type:
             return _convert_record_set(record, identity)
     return None
 
@@ -83,22 +83,22 @@ def _find_record(context: ResourceRead, identity: _RecordSetId, set_identifier: 
 def _resolve_identity(context: ResourceRead) -> _RecordSetId:
     """Parse the physical id `zone|name|type`, or use the template if the two disagree."""
     name = _get_text(context.properties, "Name")
-    kind = _get_text(context.properties, "Type")
+    record_type = _get_text(context.properties, "Type")
     if len(context.parts) == len(_RecordSetId._fields):
         recorded = _RecordSetId(*context.parts)
-        type_agrees = not kind or kind == recorded.kind
+        type_agrees = not record_type or record_type == recorded.record_type
         name_agrees = not name or normalize_name(name) == normalize_name(recorded.name)
         if type_agrees and name_agrees:
             return recorded
 
     zone = ""
-    if kind:
+    if record_type:
         zone = _find_zone(context, context.properties)
     if not zone:
         raise NotAddressableError(
             f"{context.record.logical_id} names no hosted zone and type; {CHECK_DECLARATION}"
         )
-    return _RecordSetId(zone, name or context.id, kind)
+    return _RecordSetId(zone, name or context.id, record_type)
 
 
 def _get_text(declared: Properties, name: str) -> str:
@@ -127,11 +127,12 @@ def _find_zone(context: ResourceRead, declared: Properties) -> str:
 
 
 def _encode_name(name: str) -> str:
+    """Return a name as Route 53 lists it: in lower case, with a final dot, and with `*` in octal."""
     return f"{name.rstrip('.').lower()}.".replace("*", r"\052")
 
 
 def _convert_record_set(record: Mapping[str, Any], identity: _RecordSetId) -> dict[str, Any]:
-    result: dict[str, Any] = {"Name": identity.name, "Type": identity.kind}
+    result: dict[str, Any] = {"Name": identity.name, "Type": identity.record_type}
     if record.get("AliasTarget") is not None:
         result["AliasTarget"] = record["AliasTarget"]
     else:
@@ -156,7 +157,9 @@ _ROUTING: Final = (
 def _build_upsert_request(update: ResourceUpdate, _: Mapping[str, Any]) -> dict[str, Any]:
     """A different name or type would create a second record, so both come from the id."""
     identity = _resolve_identity(update.read_context)
-    return _build_upserts(identity.zone, [{**update.desired, "Name": identity.name, "Type": identity.kind}])
+    return _build_upserts(
+        identity.zone, [{**update.desired, "Name": identity.name, "Type": identity.record_type}]
+    )
 
 
 def _build_upserts(zone: str, records: Iterable[Properties]) -> dict[str, Any]:
@@ -181,6 +184,7 @@ _UPSERT = Write("ChangeResourceRecordSets", style="bare", finalize_request=_buil
 
 def _build_record_id(record: DeployedResource) -> str:
     """Build `zone|name|type`. Given only a `HostedZoneName`, the reader looks up the zone."""
+    # With the trailing `=`, a missing property gives an empty string.
     has_zone_id = record.fill("{props.HostedZoneId=}")
     if has_zone_id:
         return record.fill("{props.HostedZoneId}|{props.Name}|{props.Type}")
@@ -199,8 +203,8 @@ RECORD_SET = ResourceType(
         BatchRead(
             "ListResourceRecordSets",
             {"HostedZoneId": "{id.0}"},
-            "ResourceRecordSets",
-            identify_record,
+            items_path="ResourceRecordSets",
+            item_name=identify_record,
             name=_build_key_from_state,
             paginate=True,
         ),
@@ -237,7 +241,10 @@ _LOCATING_FIELDS: Final = (*_ZONE_FIELDS, "Name", "SetIdentifier", "Type")
 
 
 def _read_group(context: ResourceRead) -> dict[str, Any]:
-    """Read each declared record. The list lacks those that were deleted."""
+    """Read each declared record. The list lacks those that were deleted.
+
+    If a field that locates a record is not known, the read fails, so that the record does not look deleted.
+    """
     declared = list_or_empty(context.properties.get("RecordSets"))
     # `properties` omits the values that are not known, such as those of NoEcho parameters.
     recorded = list_or_empty(context.record.properties.get("RecordSets"))

@@ -79,6 +79,7 @@ _HOSTED_ZONE_COMMENT = Write("UpdateHostedZoneComment", {"Id": "{id}"})
 _HOSTED_ZONE_FEATURES = Write(
     "UpdateHostedZoneFeatures",
     {"HostedZoneId": "{id}"},
+    # Wait while the status is transitional, such as ENABLING.
     wait_until=lambda update: not str(update.get(f"main.{_STATUS}", "")).endswith("ING"),
 )
 # Associate first, because a private zone requires at least one VPC.

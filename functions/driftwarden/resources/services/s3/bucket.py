@@ -95,8 +95,8 @@ BUCKET = ParentType(
         BatchRead(
             "ListBuckets",
             {},
-            "Buckets",
-            "Name",
+            items_path="Buckets",
+            item_name="Name",
             response_builders={"HeadBucket": lambda *_: {}},
             paginate=True,
             action="s3:ListAllMyBuckets",

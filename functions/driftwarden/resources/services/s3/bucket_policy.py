@@ -1,4 +1,8 @@
-"""S3 bucket policies, including the canonical user principals that S3 rewrites."""
+"""S3 bucket policies, including the canonical user principals that S3 rewrites.
+
+A template can name a CloudFront origin access identity as `{"CanonicalUser": ID}`, which S3 returns as
+`{"AWS": ARN}`. The reader converts it back, so that the rewrite is not drift.
+"""
 
 from __future__ import annotations
 
@@ -78,6 +82,7 @@ def _resolve_canonical_user(identity: str, context: ResourceRead) -> Any:
 
 
 def _find_canonical_user_in_template(statement: Mapping[str, Any], context: ResourceRead) -> Any:
+    """Return the user of the only declared statement with this effect, action and resource, or ABSENT."""
     declared = context.get("props.PolicyDocument.Statement", [])
     if isinstance(declared, dict):
         declared = [declared]

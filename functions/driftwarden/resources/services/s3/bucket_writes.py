@@ -2,6 +2,9 @@
 
 S3 replaces each configuration as a whole, and stores fields that CloudFormation does not model. Unchanged
 rules are therefore resent as S3 returned them, and drifted rules keep their unmodeled fields.
+
+`desired` is the expected value, in CloudFormation's format. `bucket.py` assigns the writes to properties, and
+uses the predicates at the end of this module to warn about a revert or refuse it.
 """
 
 from __future__ import annotations
@@ -22,16 +25,25 @@ from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
+_FILTER_WRAPPER: Final = "And"
+"""The field in which a rule's filter groups its conditions."""
 
 
 def _merge_unmodeled_fields(
     request: Mapping[str, Any], live: Mapping[str, Any], round_tripped: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Add to `request` the fields of `live` that a round trip through CloudFormation's format loses."""
+    """Add to `request` the fields of `live` that a round trip through CloudFormation's format loses.
+
+    All arguments have the API's format. `round_tripped` is `live` after that round trip, so a field that it
+    lacks is one that CloudFormation does not model.
+
+    The filter wrapper is an exception. The round trip turns `{"And": {"Prefix": "a"}}` into `{"Prefix": "a"}`
+    and loses no condition. Copying `And` would add the live filter to the expected one.
+    """
     merged = dict(request)
     for name, value in live.items():
         if name not in round_tripped:
-            if name != "And":
+            if name != _FILTER_WRAPPER:
                 merged.setdefault(name, value)
         elif isinstance(value, Mapping) and isinstance(merged.get(name), Mapping):
             merged[name] = _merge_unmodeled_fields(merged[name], value, round_tripped[name])
@@ -47,12 +59,13 @@ def _serialize_config(desired: Any, live: Any, convert: ConvertFunction) -> Any:
 
 
 def _serialize_rules(desired: list[Any], live: list[Any], convert: ConvertFunction) -> Iterator[Any]:
+    """Yield each desired rule in the API's format. An unchanged rule is yielded as S3 returned it."""
     for rule in desired:
-        same = next((other for other in live if convert(other) == rule), ABSENT)
-        if same is ABSENT:
+        unchanged = next((other for other in live if convert(other) == rule), ABSENT)
+        if unchanged is ABSENT:
             yield _serialize_config(rule, _find_live_rule(rule, live), convert)
         else:
-            yield same
+            yield unchanged
 
 
 def _find_live_rule(rule: Mapping[str, Any], live: list[Any]) -> Any:
@@ -73,7 +86,8 @@ def _build_lifecycle_request(update: ResourceUpdate, request: dict[str, Any]) ->
 
     result = list(_serialize_rules(desired, live, rules.lifecycle_rule))
     if any("Filter" in rule or "NewerNoncurrentVersions" in str(rule) for rule in result):
-        # A configuration cannot mix the two forms, and a number of versions requires a Filter.
+        # A configuration cannot mix rules with a Filter and rules with a top-level Prefix, and
+        # NewerNoncurrentVersions requires a Filter. So every rule gets one.
         result = [rules.move_prefix_to_filter(rule) for rule in result]
 
     size = update.get_desired("LifecycleConfiguration.TransitionDefaultMinimumObjectSize")
@@ -97,7 +111,10 @@ def _build_logging_request(update: ResourceUpdate, request: dict[str, Any]) -> d
 
 
 def _build_replication_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-    """Build the request, preserving ExistingObjectReplication, which templates cannot set."""
+    """Build the request, preserving ExistingObjectReplication, which templates cannot set.
+
+    If no rules remain, return `{}`, which is not sent. `DELETE_REPLICATION` runs instead.
+    """
     desired = update.desired.get("ReplicationConfiguration")
     if not desired or not desired.get("Rules"):
         return {}
@@ -125,6 +142,7 @@ def _build_notifications_request(update: ResourceUpdate, request: dict[str, Any]
 
 
 def _enables_event_bridge(update: ResourceUpdate, desired: Mapping[str, Any]) -> bool:
+    """Return the desired EventBridge setting, or the live one if none is expected."""
     if "EventBridgeConfiguration" in desired:
         return (desired["EventBridgeConfiguration"] or {}).get("EventBridgeEnabled") in (True, "true")
     return update.get("notifications.EventBridgeConfiguration") is not ABSENT
@@ -136,6 +154,7 @@ _BY_ID: Final[Mapping[str, tuple[str, Converter]]] = {
     "IntelligentTiering": ("tiering", rules.intelligent_tiering),
     "Inventory": ("inventory", rules.inventory),
 }
+"""The configurations that S3 stores one by one under an `Id`: (key of the read result, converter)."""
 
 
 def _set_by_id(update: ResourceUpdate) -> None:
@@ -177,6 +196,7 @@ def _check_versioning_unused(update: ResourceUpdate) -> None:
 
 
 def _build_write(operation: str, action: str, **options: Any) -> Write:
+    """Declare a write to the bucket. `action` is the IAM action, without its `s3:` prefix."""
     return Write(operation, _BUCKET, action=f"s3:{action}", **options)
 
 
@@ -186,6 +206,8 @@ OWNERSHIP: Final = _build_write("PutBucketOwnershipControls", "PutBucketOwnershi
 DELETE_OWNERSHIP: Final = _build_write("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
 ENCRYPTION: Final = _build_write("PutBucketEncryption", "PutEncryptionConfiguration")
 DELETE_ENCRYPTION: Final = _build_write("DeleteBucketEncryption", "PutEncryptionConfiguration")
+# With `style="bare"`, here and below, the request starts with only the bucket's name, and `finalize_request`
+# builds the configuration. The other `Write`s get theirs from the drifted properties.
 LIFECYCLE: Final = _build_write(
     "PutBucketLifecycleConfiguration",
     "PutLifecycleConfiguration",
@@ -252,7 +274,11 @@ WRITES: Final[tuple[AnyWrite, ...]] = (
     TAGS,
     VERSIONING_OFF,
 )
-"""Writes in execution order. Replication needs versioning, which is enabled early and suspended last."""
+"""Writes in execution order. Replication needs versioning, which is enabled early and suspended last.
+
+The `DELETE_*` writes need no entry. Each is the `remove` of a property, so `ResourceType` inserts it after
+that property's write. It runs when the expected values lack the configuration.
+"""
 
 
 _RETENTION: Final = "ObjectLockConfiguration.Rule.DefaultRetention."
@@ -288,7 +314,12 @@ def removes_public_access_block(desired: Any, live: Any) -> bool:
 def adds_expiration(desired: Any, live: Any) -> bool:
     """Return whether the revert adds or changes a lifecycle rule that expires objects."""
     before = _get_rules(live)
-    return any(rule not in before and any("Expir" in name for name in rule) for rule in _get_rules(desired))
+    return any(rule not in before and _has_expiration(rule) for rule in _get_rules(desired))
+
+
+def _has_expiration(rule: Any) -> bool:
+    """Match fields such as ExpirationInDays, NoncurrentVersionExpiration and ExpiredObjectDeleteMarker."""
+    return any("Expir" in name for name in rule)
 
 
 def _get_rules(configuration: Any) -> list[Any]:

@@ -42,7 +42,11 @@ def is_log_delivery_statement(statement: Any, account: str | None) -> bool:
 
 
 def resolve_log_delivery(value: ControlledValue) -> Any:
-    """Return the expected policy with AWS's log delivery statements, if a stack logs to the bucket."""
+    """Return the expected policy with AWS's log delivery statements, if a stack logs to the bucket.
+
+    A live delivery statement replaces an expected one with the same `Sid`, unless the template declares that
+    `Sid`. A policy `Id` with AWS's prefix is accepted too, if none is expected.
+    """
     declared = get_list(value.declared, "Statement")
     expected = get_list(value.expected, "Statement")
     actual = get_list(value.actual, "Statement")

@@ -2,6 +2,14 @@
 
 The CDK does not declare notifications on the bucket. A custom resource puts them there after the bucket is
 created, so the expected notifications are the bucket's own and those of such resources.
+
+Terms:
+    entry: One element of a list such as `QueueConfigurations`.
+    trigger: One event of an entry, with its destination and key filters. Entries are matched by their
+        triggers, so one entry with two events equals two entries with one event each.
+    declared: Set in the properties of a custom resource.
+    baseline: The bucket's own expected value, from its template or recorded after a deploy. It can be older
+        than the custom resource's last run.
 """
 
 from __future__ import annotations
@@ -125,10 +133,11 @@ def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
 
 
 def _is_unresolved(entry: Any) -> bool:
+    """Return whether an entry contains a dynamic reference, a masked secret or an unknown value."""
     return "{{resolve:" in str(entry) or "***" in str(entry) or has_unknown(entry)
 
 
-def _is_part_of(declared: Any, entry: Any) -> bool:
+def _covers(declared: Any, entry: Any) -> bool:
     """Return whether a declared notification accounts for all triggers of `entry`."""
     if _is_unresolved(declared):
         # The triggers are not known, so one equal field is enough.
@@ -137,12 +146,15 @@ def _is_part_of(declared: Any, entry: Any) -> bool:
 
 
 def build_custom_notification_finder(name: str) -> OwnedElementsFinder:
-    """Build a finder for the entries of list `name` that custom resources declare."""
+    """Build a finder for the entries of list `name` that custom resources declare.
+
+    It yields one predicate per declared entry, which matches the bucket's entries that it covers.
+    """
 
     def find_entries(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         for configuration in _find_declared_configurations(record, stack):
             for entry in convert_notifications(configuration).get(name, ()):
-                yield partial(_is_part_of, entry)
+                yield partial(_covers, entry)
 
     return find_entries
 
@@ -164,25 +176,30 @@ def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -
 
 
 def resolve_custom_notifications(value: ControlledValue) -> Any:
-    """Return the expected notifications, including those that a custom resource set after the capture."""
+    """Return the expected notifications: the baseline, plus what the CDK's custom resources declare.
+
+    For example, the baseline notifies queue A, and a custom resource declares queue B. Both are expected. If
+    the custom resource is `Managed`, it replaces all notifications and may have removed A itself. A is then
+    expected only while the bucket still has it. The same applies to delivery to EventBridge.
+    """
     expected = value.expected
     for custom in _find_custom_resources(value.record, value.stack):
         declared = convert_notifications(custom["NotificationConfiguration"])
         if expected in (ABSENT, {}) and _is_intact(declared, value.actual):
             continue  # Without a baseline, other notifications are undeclared values rather than drift.
-        # A managed configuration replaces all notifications, including those captured in an earlier deploy.
-        replaces = str(custom.get("Managed")).lower() == "true"
+
+        is_managed = str(custom.get("Managed")).lower() == "true"
         expected = dict(mapping_or_empty(expected))
 
         is_event_bridge_off = get_path(value.actual, _EVENT_BRIDGE_FLAG) is not True
-        if get_path(declared, _EVENT_BRIDGE_FLAG) or (replaces and is_event_bridge_off):
+        if get_path(declared, _EVENT_BRIDGE_FLAG) or (is_managed and is_event_bridge_off):
             expected["EventBridgeConfiguration"] = declared["EventBridgeConfiguration"]
 
         for name, _, _ in TARGETS:
-            captured = get_list(expected, name)
+            baseline = get_list(expected, name)
             live = get_list(value.actual, name)
-            kept = [entry for entry in captured if entry in live or not replaces]
-            if captured or name in declared:
+            kept = [entry for entry in baseline if entry in live or not is_managed]
+            if baseline or name in declared:
                 expected[name] = _merge_entries(kept, declared.get(name, []), live)
     return expected
 
@@ -197,17 +214,26 @@ def _is_intact(declared: Mapping[str, Any], actual: Any) -> bool:
         for entry in get_list(actual, name):
             live |= _list_triggers(entry)
 
-    lost_events = get_path(declared, _EVENT_BRIDGE_FLAG) and get_path(actual, _EVENT_BRIDGE_FLAG) is not True
-    return wanted <= live and not lost_events
+    lost_event_bridge = (
+        get_path(declared, _EVENT_BRIDGE_FLAG) and get_path(actual, _EVENT_BRIDGE_FLAG) is not True
+    )
+    return wanted <= live and not lost_event_bridge
 
 
-def _merge_entries(captured: list[Any], declared: list[Any], live: list[Any]) -> list[Any]:
-    """Add the declared notifications, in their live form if they are intact."""
-    merged = [entry for entry in captured if not any(_is_part_of(item, entry) for item in declared)]
+def _merge_entries(baseline: list[Any], declared: list[Any], live: list[Any]) -> list[Any]:
+    """Return the expected entries of one list.
+
+    These are the baseline entries that no declared entry covers and, for each declared entry:
+
+    - The live entries that it covers. They are copied, so that their ids and grouping are not drift.
+    - One entry for each of its triggers that the bucket lacks, which then shows as drift. An unresolved
+      entry adds none, because its triggers are not known.
+    """
+    merged = [entry for entry in baseline if not any(_covers(item, entry) for item in declared)]
     for item in declared:
-        parts = [entry for entry in live if _is_part_of(item, entry)]
-        missing = _list_triggers(item).difference(*map(_list_triggers, parts))
-        merged += [entry for entry in parts if entry not in merged]
+        covered = [entry for entry in live if _covers(item, entry)]
+        missing = _list_triggers(item).difference(*map(_list_triggers, covered))
+        merged += [entry for entry in covered if entry not in merged]
         if not _is_unresolved(item):
             fields = {key: field for key, field in item.items() if key not in ("Id", "Events")}
             merged += [{**fields, "Event": event} for _, event, *_ in sorted(missing)]

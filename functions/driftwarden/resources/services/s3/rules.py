@@ -1,4 +1,8 @@
-"""Two-way converters for bucket configurations between the S3 API and CloudFormation."""
+"""Two-way converters for bucket configurations between the S3 API and CloudFormation.
+
+`pick("Status", Id="ID")` copies `Status`, and maps the API's `ID` to CloudFormation's `Id`. Calling a
+converter reads an API value, and `to_request_value` converts in the other direction.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +100,11 @@ def _convert_deprecated_fields(rule: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _serialize_lifecycle_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """Convert a rule to the API format, which allows a top-level Prefix only as the sole condition."""
+    """Convert a rule to the API format, which allows a top-level Prefix only as the sole condition.
+
+    A template has its conditions, such as `TagFilters`, on the rule itself, and they move into `Filter`. A
+    rule that was read from S3 already has them there. A rule without conditions gets an empty `Filter`.
+    """
     rule = {**_convert_deprecated_fields(rule), **rule}
     flat = {name: rule[name] for name in ("Prefix", *_FLAT_CONDITIONS) if name in rule}
     result: dict[str, Any] = to_request_value(_LIFECYCLE_RULE, rule)

@@ -33,6 +33,7 @@ _DEFAULT_POLICY_ACTIONS: Final = (
     "Publish",
 )
 PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
+"""What SNS returns in place of the ARN of an unconfirmed subscription."""
 CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
 
 
@@ -115,8 +116,8 @@ TOPIC_CHILDREN = (
         Call("GetTopicAttributes", {"TopicArn": "{id}"}, result_path="Attributes", cached_path="main"),
         field="Policy",
         declared_by=(
-            DeclaredBy("AWS::SNS::TopicPolicy", "Topics"),
-            DeclaredBy("AWS::SNS::TopicInlinePolicy", "TopicArn"),
+            DeclaredBy("AWS::SNS::TopicPolicy", parent="Topics"),
+            DeclaredBy("AWS::SNS::TopicInlinePolicy", parent="TopicArn"),
         ),
         is_implicit=_is_default_policy,
         created_by="SetTopicAttributes",
@@ -141,16 +142,16 @@ TOPIC_CHILDREN = (
             ),
             DeclaredBy(
                 "AWS::SNS::Subscription",
-                "TopicArn",
-                lambda record: [_format_endpoint(record.properties)],
-                _format_endpoint,
+                parent="TopicArn",
+                keys=lambda record: [_format_endpoint(record.properties)],
+                child_key=_format_endpoint,
             ),
             *(
                 DeclaredBy(
                     f"AWS::Chatbot::{client}ChannelConfiguration",
-                    "SnsTopicArns",
-                    lambda _: [CHATBOT_ENDPOINT],
-                    "Endpoint",
+                    parent="SnsTopicArns",
+                    keys=lambda _: [CHATBOT_ENDPOINT],
+                    child_key="Endpoint",
                     is_implied=True,
                 )
                 for client in ("Slack", "MicrosoftTeams")
@@ -162,8 +163,8 @@ TOPIC_CHILDREN = (
         effect="An added subscription receives the topic's messages",
         removal=Removal(
             Write("Unsubscribe", {"SubscriptionArn": "{child.SubscriptionArn}"}),
-            ("*",),
-            "the endpoint stops receiving messages",
+            resources=("*",),
+            warning="the endpoint stops receiving messages",
             refuse=_get_removal_refusal,
         ),
     ),

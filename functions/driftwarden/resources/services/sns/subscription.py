@@ -25,19 +25,24 @@ def _get_confirmed_arn(context: ResourceRead) -> object:
     return context.id
 
 
-def _filters_body(update: ResourceUpdate) -> bool:
+def _restores_body_scope(update: ResourceUpdate) -> bool:
     return bool(update.get_desired("FilterPolicyScope") == "MessageBody")
 
 
+# One request per drifted property: `{member}` is its name, and `{value}` its expected value.
 _SUBSCRIPTION_ATTRIBUTES = Write(
     "SetSubscriptionAttributes",
     {"SubscriptionArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
     style="each",
 )
-# Only the scope MessageBody accepts a nested policy, and SNS rejects an empty RedrivePolicy (Terraform's
-# aws_sns_topic_subscription).
-_BODY_SCOPE = replace(_SUBSCRIPTION_ATTRIBUTES, when=_filters_body)
-_ATTRIBUTES_SCOPE = replace(_SUBSCRIPTION_ATTRIBUTES, when=lambda update: not _filters_body(update))
+
+# Only the scope MessageBody accepts a nested FilterPolicy (Terraform's aws_sns_topic_subscription). So a
+# revert to that scope sets it before the policy, and a revert to MessageAttributes sets it after the policy.
+# These two writes send the same request from different positions in `writes`, and at most one of them runs.
+_SCOPE_BEFORE_POLICY = replace(_SUBSCRIPTION_ATTRIBUTES, when=_restores_body_scope)
+_SCOPE_AFTER_POLICY = replace(_SUBSCRIPTION_ATTRIBUTES, when=lambda update: not _restores_body_scope(update))
+
+# SNS rejects an empty RedrivePolicy (same source), so this request omits AttributeValue.
 _CLEAR_REDRIVE = Write(
     "SetSubscriptionAttributes", {"SubscriptionArn": "{id}", "AttributeName": "RedrivePolicy"}
 )
@@ -61,7 +66,9 @@ SUBSCRIPTION = ResourceType(
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "FilterPolicyScope": Prop(write=(_BODY_SCOPE, _ATTRIBUTES_SCOPE), unset="MessageAttributes"),
+        "FilterPolicyScope": Prop(
+            write=(_SCOPE_BEFORE_POLICY, _SCOPE_AFTER_POLICY), unset="MessageAttributes"
+        ),
         "Protocol": Prop(),
         "RawMessageDelivery": Prop(flag, write=_SUBSCRIPTION_ATTRIBUTES, unset=False),
         "RedrivePolicy": Prop(
@@ -85,5 +92,6 @@ SUBSCRIPTION = ResourceType(
             "FilterPolicy", paths=("FilterPolicyScope",), evidence="Terraform's aws_sns_topic_subscription"
         ),
     ),
-    writes=(_BODY_SCOPE, _SUBSCRIPTION_ATTRIBUTES, _ATTRIBUTES_SCOPE, _CLEAR_REDRIVE),
+    # In execution order. `_SUBSCRIPTION_ATTRIBUTES` sends the FilterPolicy.
+    writes=(_SCOPE_BEFORE_POLICY, _SUBSCRIPTION_ATTRIBUTES, _SCOPE_AFTER_POLICY, _CLEAR_REDRIVE),
 )

@@ -117,7 +117,11 @@ def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[s
 
 
 def _read_policy(context: ResourceRead) -> dict[str, Any]:
-    """Read the policy of each topic in the comma-separated physical id."""
+    """Read the policy of each topic in the comma-separated physical id.
+
+    Deleted topics are left out. Each topic has its own copy of the document, and `record_copies` keeps them
+    all for the comparison.
+    """
     policies = {}
     topics = context.id.split(",")
     for topic in topics:
@@ -137,6 +141,7 @@ def _read_policy(context: ResourceRead) -> dict[str, Any]:
 
 
 def _set_policy(update: ResourceUpdate) -> None:
+    """Write the document to each topic of a TopicPolicy, or to the one topic of a TopicInlinePolicy."""
     for topic in update.live.get("Topics") or [update.desired["TopicArn"]]:
         if is_skipped_target(update, "topic", topic):
             continue
