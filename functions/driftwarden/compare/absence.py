@@ -20,11 +20,11 @@ def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool
     """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
     if value is None:
         return True
-    if is_empty(value) and not prop.closed:
+    if is_empty(value) and not prop.aws_adds_no_keys:
         return True
     if prop.is_default(value):
         return True
-    return (value == "" and not prop.free) or values.has_no_user_tags(prop, value)
+    return (value == "" and not prop.is_free_form) or values.has_no_user_tags(prop, value)
 
 
 def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
@@ -41,7 +41,7 @@ def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, expe
         if _is_false_flag(prop, expected) or _is_reset_value(prop, expected):
             return True
 
-    if isinstance(expected, Mapping) and not prop.shape.is_map and not prop.free:
+    if isinstance(expected, Mapping) and not prop.shape.is_map and not prop.is_free_form:
         return _has_only_defaults(values, prop, expected)
     return False
 
@@ -49,7 +49,7 @@ def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, expe
 @trace_rule("The read does not cover this property.", Verdict.NOT_CHECKED)
 def _is_uncovered(values: ValueComparator, prop: PropertyContext) -> bool:
     # A captured value shows that AWS returns the field, even if the schema lacks it.
-    return prop.is_unread or (prop.is_unknown and not values.observed)
+    return prop.is_unread or (prop.is_unknown_field and not values.observed)
 
 
 @trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)
@@ -59,7 +59,7 @@ def _may_be_omitted(prop: PropertyContext) -> bool:
 
 @trace_rule("AWS omits flags that are false.", Verdict.DEFAULT)
 def _is_false_flag(prop: PropertyContext, expected: Any) -> bool:
-    if isinstance(expected, Mapping | list) or prop.free:
+    if isinstance(expected, Mapping | list) or prop.is_free_form:
         return False
     disabled = expected is False or (
         prop.shape.json_types == ("boolean",) and str(expected).lower() == "false"
@@ -81,7 +81,7 @@ def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
 def is_required_scalar(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` is a scalar that the schema requires."""
     is_scalar = not isinstance(expected, Mapping | list)
-    return is_scalar and not values.observed and not prop.free and prop.shape.required
+    return is_scalar and not values.observed and not prop.is_free_form and prop.shape.required
 
 
 @trace_rule("The object is disabled, or contains only defaults and write-only values.")

@@ -16,7 +16,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules import PropertyContext, get_record_context, to_pattern
+from driftwarden.compare.rules import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.compare.template import is_declared
 from driftwarden.compare.values import is_disabled, is_empty
 from driftwarden.core.findings import Gap
@@ -47,7 +47,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
     """
     gaps = {}
     for prop, path, value in _iter_missing(get_record_context(record), [((), record.properties)], [live]):
-        if not is_editable(record.resource_type, prop.pattern):
+        if not is_editable(record.resource_type, prop.schema_path):
             continue
         if reason := _explain_uncovered(record, prop):
             is_compared = any(is_within(other, [path]) for other in differing)
@@ -63,7 +63,7 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
 
 def is_editable(resource_type: str, path: Path) -> bool:
     """Return False for a value that cannot change or is only an input to the deploy: it is no gap."""
-    return not is_within(to_pattern(path), _list_uneditable(resource_type))
+    return not is_within(to_wildcard_path(path), _list_uneditable(resource_type))
 
 
 @cache
@@ -98,7 +98,7 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
         if not _explain_uncovered(record, prop) or path[0] in expanded:
             continue
         # A reader may put an input in a request, such as the name of the hosted zone of a record.
-        if isinstance(value, str) and prop.pattern in prop.rules.deploy_inputs:
+        if isinstance(value, str) and prop.schema_path in prop.rules.deploy_inputs:
             continue
         unneeded.append(path)
     return unneeded
@@ -111,7 +111,7 @@ def _iter_missing(
 
     The elements of a list are not paired. A field is missing if fewer live than declared elements have it.
     """
-    if prop.closed or prop.is_resource_tags or [value for _, value in declared] == live:
+    if prop.aws_adds_no_keys or prop.is_resource_tags or [value for _, value in declared] == live:
         return
 
     if elements := _list_nested_elements(declared):
@@ -126,7 +126,7 @@ def _iter_missing(
         returned = _list_returned(child, name, objects)
         expected_count = min(len(values), max(len(objects), 1))
         if len(returned) < expected_count:
-            if child.never_read_back or child.is_unread or child.is_unknown:
+            if child.never_read_back or child.is_unread or child.is_unknown_field:
                 yield from ((child, path, value) for path, value in values)
                 continue
             # AWS omits the other fields of a disabled object.
@@ -162,7 +162,7 @@ def _group_fields(declared: _Values) -> Mapping[str, _Values]:
 def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Properties]) -> list[Any]:
     """Return a field's live values, under any of its names. Readers fill in empty write-only values."""
     names = [name, str(prop.path[-1])]
-    if len(prop.pattern) == 1 and name in prop.rules.alternates:
+    if len(prop.schema_path) == 1 and name in prop.rules.alternates:
         names.append(prop.rules.alternates[name])
 
     returned = []
@@ -178,11 +178,11 @@ def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Propertie
 
 def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
     """Return why the read cannot return a property, or "" if it can or another property stands for it."""
-    if prop.pattern[0] in prop.rules.substitutions.values() or prop.declaration.successor:
+    if prop.schema_path[0] in prop.rules.substitutions.values() or prop.declaration.successor:
         return ""
     if prop.never_read_back:
         return prop.declaration.unreadable_reason or WRITE_ONLY_REASON
-    is_unknown = prop.is_unknown and not is_declared(record.observed, prop.pattern)
+    is_unknown = prop.is_unknown_field and not is_declared(record.observed, prop.schema_path)
     if prop.is_unread or is_unknown:
         return UNSUPPORTED_REASON
     return ""
@@ -191,11 +191,15 @@ def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
 def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) -> bool:
     """Return whether a response without the property shows that it has this value."""
     declaration = prop.declaration
-    if declaration.successor or declaration.normalize or prop.pattern[0] in prop.rules.substitutions.values():
+    if (
+        declaration.successor
+        or declaration.normalize
+        or prop.schema_path[0] in prop.rules.substitutions.values()
+    ):
         return True
     # An unknown value is reported as such, and a controller may unset an optional one.
     is_optional = not (prop.shape.required or prop.create_only or prop.deprecated)
-    is_controlled = is_optional and is_within(prop.pattern, prop.rules.controlled_by)
+    is_controlled = is_optional and is_within(prop.schema_path, prop.rules.controlled_by)
     if _is_false_or_empty(value) or has_unknown(value) or is_controlled:
         return True
     if isinstance(value, Mapping):
@@ -204,7 +208,7 @@ def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) ->
             return True
 
     parent = None
-    if len(prop.pattern) == 1:
+    if len(prop.schema_path) == 1:
         parent = record.properties
     defaults = (prop.get_default(parent), declaration.reset_value)
     return stringify_scalar(value) in map(stringify_scalar, defaults)

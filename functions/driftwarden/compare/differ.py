@@ -159,13 +159,13 @@ class ResourceDiffer:
 
     @trace_rule("The value was set by auto scaling or by another resource of the stack.")
     def _is_set_by_sibling(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
-        if is_in_scaling_range(self.record, self.context, prop.pattern, actual, self.element):
+        if is_in_scaling_range(self.record, self.context, prop.schema_path, actual, self.element):
             return True
         return expected in ("", False) and self.remove_sibling_values(prop, expected, actual) is expected
 
     @trace_rule("AWS upgraded the version within the range that the template declares.")
     def _is_within_declared_version(self, prop: PropertyContext, actual: Any) -> bool:
-        if not (self.observed and prop.versioned):
+        if not (self.observed and prop.allows_version_prefix):
             return False
         declared = self.template.get_value(prop)
         return isinstance(declared, str) and isinstance(actual, str) and is_version_prefix(declared, actual)
@@ -175,7 +175,7 @@ class ResourceDiffer:
         if not prop.is_written_by_aws:
             return False
         if self.observed:
-            return not is_declared(self.record.properties, prop.pattern)
+            return not is_declared(self.record.properties, prop.schema_path)
         return expected is ABSENT
 
     def _diff_present_values(
@@ -209,7 +209,7 @@ class ResourceDiffer:
         # A service that serializes an object itself may turn its numbers into strings.
         content = prop.content
         both_strings = is_json(expected) and is_json(actual)
-        content = replace(content, free=True, literal=content.literal or both_strings)
+        content = replace(content, is_free_form=True, has_exact_types=content.has_exact_types or both_strings)
         return self.is_equivalent(content, *documents)
 
     @trace_rule()
@@ -271,7 +271,7 @@ class ResourceDiffer:
         actual = flatten_api_fields(prop, actual)
         if not self.observed:
             expected = replace_deprecated_fields(prop, expected, actual)
-        disabled = not prop.free and are_both_disabled(prop, expected, actual)
+        disabled = not prop.is_free_form and are_both_disabled(prop, expected, actual)
         if disabled and not self.observed:
             expected = {key: value for key, value in expected.items() if key in actual}
 
@@ -287,7 +287,7 @@ class ResourceDiffer:
                 child = replace(child, path=(*prop.path, key))
             yield from self.diff_field(child, expected, value, actual.get(live_key, ABSENT))
 
-        if (self.observed or prop.closed) and not disabled:
+        if (self.observed or prop.aws_adds_no_keys) and not disabled:
             for key, value in actual.items():
                 if key not in seen and not self._is_new_field(prop.get_child(key), prop):
                     expected_value = expected.get(prop.get_schema_name(key), ABSENT)

@@ -71,22 +71,22 @@ class ListComparator:
         name = self.prop.list_name
         if not self.prop.is_list or name in name_rules.ORDERED_LISTS:
             return False
-        if self.prop.matcher:
+        if self.prop.has_unordered_lists:
             return self.prop.path[-1] not in name_rules.ORDERED_OPERATORS
-        if name_rules.ARN_LIST.search(name) and not self.prop.literal:
+        if name_rules.ARN_LIST.search(name) and not self.prop.has_exact_types:
             return True
         elements = [*expected, *actual]
         known_unordered = (
             shape.unordered or shape.format in ID_LIST_FORMATS or name in name_rules.UNORDERED_LISTS
         )
-        if not self.prop.free:
+        if not self.prop.is_free_form:
             if known_unordered or self.prop.is_filter_values:
                 return True
             if _are_permissions(elements):
                 return True
         if all(map(_is_ec2_id, elements)) or _are_pairs(elements) or _are_ranked(expected, actual):
             return True
-        if self.prop.free or name_rules.POSSIBLY_ORDERED_LIST.search(name):
+        if self.prop.is_free_form or name_rules.POSSIBLY_ORDERED_LIST.search(name):
             return False
         return self._looks_unordered(expected, actual)
 

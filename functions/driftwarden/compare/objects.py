@@ -17,7 +17,7 @@ from driftwarden.resources.schema import was_path_known
 def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:
     """Replace fields that only the service API has with their template equivalents."""
     for key in value.keys() - prop.shape.properties.keys():
-        convert = prop.rules.successors.get((*prop.pattern, key))
+        convert = prop.rules.successors.get((*prop.schema_path, key))
         if convert and isinstance(value[key], Mapping):
             other_fields = {name: item for name, item in value.items() if name != key}
             value = {**other_fields, **convert(value[key])}
@@ -29,7 +29,7 @@ def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actua
     deprecated = set()
     replacements: dict[str, Any] = {}
     for key, value in expected.items():
-        convert = prop.rules.successors.get((*prop.pattern, key))
+        convert = prop.rules.successors.get((*prop.schema_path, key))
         if convert and is_empty(actual.get(key)):
             deprecated.add(key)
             replacements.update(convert(value))
@@ -41,8 +41,8 @@ def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actua
 
 def is_new_field(prop: PropertyContext, name: str, schema_date: date) -> bool:
     """Return whether a field of the object `prop` was unknown to the bundled schemas of a date."""
-    path = (*prop.pattern, prop.get_schema_name(name))
-    has_fields = bool(prop.shape.properties) and not (prop.free or prop.closed)
+    path = (*prop.schema_path, prop.get_schema_name(name))
+    has_fields = bool(prop.shape.properties) and not (prop.is_free_form or prop.aws_adds_no_keys)
     if not has_fields or was_path_known(prop.rules.schema.name, path, schema_date):
         return False
     return path[-1] in prop.shape.properties or path not in prop.rules.declarations

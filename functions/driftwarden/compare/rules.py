@@ -31,23 +31,25 @@ class PropertyContext:
 
     Attributes:
         path: The path at which changes are reported.
-        pattern: The schema path, with `*` for list elements and free-form map keys.
-        free: True within free-form maps and documents, where strings are compared exactly.
-        literal: True within documents that AWS stores verbatim, where 5 differs from "5".
-        closed: True within documents to which AWS adds no keys.
-        matcher: True within event patterns, filter policies and defined children, whose lists are unordered.
-        is_unknown: True within a field that neither the bundled schema nor the declaration has.
+        schema_path: The path with `*` for list elements and free-form map keys, such as `Rules.*.Id`.
+        is_free_form: True for a key that the schema does not name, as in a map of environment variables or
+            in a document. Its name then implies no rule, and strings are compared exactly.
+        has_exact_types: True within documents that AWS stores verbatim, where 5 differs from "5".
+        aws_adds_no_keys: True within user-written documents and defined children, where an extra key is
+            an edit.
+        has_unordered_lists: True within event patterns, filter policies and defined children.
+        is_unknown_field: True within a field that neither the bundled schema nor the declaration has.
     """
 
     rules: TypeRules
     path: Path = ()
-    pattern: SchemaPath = ()
+    schema_path: SchemaPath = ()
     shape: Shape = field(default_factory=Shape)
-    free: bool = False
-    literal: bool = False
-    closed: bool = False
-    matcher: bool = False
-    is_unknown: bool = False
+    is_free_form: bool = False
+    has_exact_types: bool = False
+    aws_adds_no_keys: bool = False
+    has_unordered_lists: bool = False
+    is_unknown_field: bool = False
     _children: dict[str, PropertyContext] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def get_child(self, name: str) -> PropertyContext:
@@ -67,20 +69,20 @@ class PropertyContext:
         in_schema = name in self.shape.properties
         free_map = self.shape.is_map and not in_schema
         step = WILDCARD if free_map else name
-        pattern = (*self.pattern, step)
-        has_fixed_fields = not self.pattern or (bool(self.shape.properties) and not self.closed)
-        is_declared = pattern in self.rules.declarations or pattern[0] in self.rules.defined_children
-        is_unknown = has_fixed_fields and not (in_schema or free_map or is_declared)
+        schema_path = (*self.schema_path, step)
+        has_fixed_fields = not self.schema_path or (bool(self.shape.properties) and not self.aws_adds_no_keys)
+        is_declared = schema_path in self.rules.declarations or schema_path[0] in self.rules.defined_children
+        is_unknown_field = has_fixed_fields and not (in_schema or free_map or is_declared)
         child = replace(
             self,
             path=(*self.path, name),
-            pattern=pattern,
-            is_unknown=self.is_unknown or is_unknown,
+            schema_path=schema_path,
+            is_unknown_field=self.is_unknown_field or is_unknown_field,
             shape=self.shape.get_field(name),
-            free=not in_schema or (self.free and self.literal),
+            is_free_form=not in_schema or (self.is_free_form and self.has_exact_types),
         )
         if not self.path and name in self.rules.defined_children:
-            return replace(child, closed=True, matcher=True)
+            return replace(child, aws_adds_no_keys=True, has_unordered_lists=True)
         user_authored = child.is_document and name_rules.DOCUMENT.search(name)
         if user_authored or child.has_substitutions:
             return child.content
@@ -89,9 +91,20 @@ class PropertyContext:
     @property
     def content(self) -> PropertyContext:
         """The context for the content of this JSON document."""
-        closed = self.closed or self.has_substitutions or name_rules.DOCUMENT.search(self.name) is not None
-        matcher = self.matcher or name_rules.EVENT_PATTERN.search(self.name) is not None
-        return replace(self, literal=self.literal or closed, closed=closed, matcher=matcher)
+        aws_adds_no_keys = (
+            self.aws_adds_no_keys
+            or self.has_substitutions
+            or name_rules.DOCUMENT.search(self.name) is not None
+        )
+        has_unordered_lists = (
+            self.has_unordered_lists or name_rules.EVENT_PATTERN.search(self.name) is not None
+        )
+        return replace(
+            self,
+            has_exact_types=self.has_exact_types or aws_adds_no_keys,
+            aws_adds_no_keys=aws_adds_no_keys,
+            has_unordered_lists=has_unordered_lists,
+        )
 
     def get_schema_name(self, name: str) -> str:
         """Return the schema's alias or case variant of a field name, or the name itself if it has none."""
@@ -106,7 +119,7 @@ class PropertyContext:
     @cached_property
     def element(self) -> PropertyContext:
         """The context of this list's elements. It keeps the list's `path`, where changes are reported."""
-        return replace(self, pattern=(*self.pattern, WILDCARD), shape=self.shape.element)
+        return replace(self, schema_path=(*self.schema_path, WILDCARD), shape=self.shape.element)
 
     @property
     def has_substitutions(self) -> bool:
@@ -131,20 +144,20 @@ class PropertyContext:
     @cached_property
     def name(self) -> str:
         """The last property name in the schema path."""
-        return next((str(step) for step in reversed(self.pattern) if step != WILDCARD), "")
+        return next((str(step) for step in reversed(self.schema_path) if step != WILDCARD), "")
 
     @property
     def list_name(self) -> str:
         """The list's name, skipping CloudFront's `Items` wrapper (`AllowedMethods.Items`)."""
-        if self.name == "Items" and len(self.pattern) > 1:
-            return self.pattern[-2]
+        if self.name == "Items" and len(self.schema_path) > 1:
+            return self.schema_path[-2]
         return self.name
 
     @cached_property
     def is_header_list(self) -> bool:
         """Whether this is a list of HTTP header names."""
         return (
-            not self.free
+            not self.is_free_form
             and self.list_name in name_rules.HEADER_LISTS
             and "object" not in self.shape.element.json_types
         )
@@ -152,14 +165,14 @@ class PropertyContext:
     @cached_property
     def is_filter_values(self) -> bool:
         """Whether this is the `Values` list of a filter."""
-        return self.name == "Values" and any(name_rules.FILTER.search(step) for step in self.pattern[:-1])
+        return self.name == "Values" and any(name_rules.FILTER.search(step) for step in self.schema_path[:-1])
 
     @property
     def is_filter_map_entry(self) -> bool:
         """Whether this is a value in a filter or tag map, such as `CostFilters`."""
-        if self.literal or len(self.path) <= 1:
+        if self.has_exact_types or len(self.path) <= 1:
             return False
-        if not self.free and name_rules.POSSIBLY_ORDERED_LIST.search(self.name):
+        if not self.is_free_form and name_rules.POSSIBLY_ORDERED_LIST.search(self.name):
             return False
         parent_name = str(self.path[-2])
         return bool(name_rules.FILTER.search(parent_name)) or is_tag_property(parent_name)
@@ -169,18 +182,20 @@ class PropertyContext:
         """Whether these are tags on the resource, rather than a selector such as `TargetTags`."""
         if self.path == (self.rules.schema.tag_property,):
             return True
-        if len(self.pattern) == 1:
+        if len(self.schema_path) == 1:
             return is_tag_property(self.name) and (
                 self.name == "Tags" or "Tags" not in self.rules.schema.root.properties
             )
-        return self.name == "Tags" and not (self.free or any(map(name_rules.SELECTOR.search, self.pattern)))
+        return self.name == "Tags" and not (
+            self.is_free_form or any(map(name_rules.SELECTOR.search, self.schema_path))
+        )
 
     @cached_property
     def declared_kind(self) -> ComparisonMode | None:
         return self.declaration.kind
 
     @cached_property
-    def opaque(self) -> bool:
+    def is_verbatim_text(self) -> bool:
         """Whether AWS stores this string verbatim, so that it must match exactly."""
         return self.declared_kind is ComparisonKind.TEXT or (
             self.declared_kind is None and name_rules.OPAQUE.search(self.name) is not None
@@ -191,41 +206,41 @@ class PropertyContext:
         """The kind of string, from the declaration, the schema or the name. None for a plain string."""
         if isinstance(self.declared_kind, ComparisonKind):
             return self.declared_kind
-        if self.free or self.opaque:
+        if self.is_free_form or self.is_verbatim_text:
             return None
         if self.shape.is_resource_reference:
             return ComparisonKind.RESOURCE
         if self.shape.format in name_rules.KINDS_BY_FORMAT:
             return name_rules.KINDS_BY_FORMAT[self.shape.format]
-        dotted_path = "".join(f".{step}" for step in self.pattern if step != WILDCARD)
+        dotted_path = "".join(f".{step}" for step in self.schema_path if step != WILDCARD)
         return _infer_kind(dotted_path)
 
     @property
     def is_list(self) -> bool:
         """Whether list rules apply here. False for list elements, which do not inherit the list's rules."""
-        return self.pattern[-1:] != (WILDCARD,)
+        return self.schema_path[-1:] != (WILDCARD,)
 
     @cached_property
     def create_only(self) -> bool:
         """Whether this property or an ancestor is create-only."""
-        return is_within(self.pattern, self.rules.schema.create_only)
+        return is_within(self.schema_path, self.rules.schema.create_only)
 
     @cached_property
     def deprecated(self) -> bool:
         """Whether this property or an ancestor is deprecated. AWS may omit it or return a replacement."""
-        return is_within(self.pattern, self.rules.schema.deprecated)
+        return is_within(self.schema_path, self.rules.schema.deprecated)
 
     @property
-    def versioned(self) -> bool:
+    def allows_version_prefix(self) -> bool:
         """Whether this is a version of which the template may declare only a prefix."""
         return self.declared_kind is ComparisonKind.VERSION or self.name.endswith("EngineVersion")
 
     @cached_property
     def case_insensitive(self) -> bool:
         """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
-        if self.free:
+        if self.is_free_form:
             return False
-        is_header = self.pattern[-2:] in name_rules.HEADER_NAMES
+        is_header = self.schema_path[-2:] in name_rules.HEADER_NAMES
         return self.shape.case_insensitive or is_header or self._lower_cased
 
     @property
@@ -240,37 +255,40 @@ class PropertyContext:
     @cached_property
     def read_only(self) -> bool:
         """Whether this property or an ancestor is read-only."""
-        return is_within(self.pattern, self.rules.schema.read_only)
+        return is_within(self.schema_path, self.rules.schema.read_only)
 
     @cached_property
     def is_written_by_aws(self) -> bool:
         """Whether AWS sets this value itself, as it does `Arn` or `LastModifiedTime`."""
         if self.read_only:
             return True
-        if self.pattern in self.rules.service_written and self.pattern not in self.rules.controlled_by:
+        if (
+            self.schema_path in self.rules.service_written
+            and self.schema_path not in self.rules.controlled_by
+        ):
             return True
-        return self.name in name_rules.AWS_MANAGED_FIELDS and not self.free
+        return self.name in name_rules.AWS_MANAGED_FIELDS and not self.is_free_form
 
     @cached_property
     def is_unread(self) -> bool:
         """Whether the service reader lacks this property or an ancestor, even if AWS returns it."""
-        is_covered = self.rules.covered is None or self.rules.covered.issuperset(self.pattern[:1])
-        return not is_covered or is_within(self.pattern, self.rules.unread)
+        is_covered = self.rules.covered is None or self.rules.covered.issuperset(self.schema_path[:1])
+        return not is_covered or is_within(self.schema_path, self.rules.unread)
 
     @cached_property
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
         # Booleans such as `ManageMasterUserPassword` are not credentials. A supplement reads every field.
         credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
-        is_supplemented = len(self.pattern) > 1 and self.pattern[0] in self.rules.supplemented
+        is_supplemented = len(self.schema_path) > 1 and self.schema_path[0] in self.rules.supplemented
         return bool(credential) or (
-            is_within(self.pattern, self.rules.never_read_back) and not is_supplemented
+            is_within(self.schema_path, self.rules.never_read_back) and not is_supplemented
         )
 
     @property
     def declaration(self) -> Prop:
         """What the resource type declares about this property. Empty for most properties."""
-        return self.rules.declarations.get(self.pattern, _NO_DECLARATION)
+        return self.rules.declarations.get(self.schema_path, _NO_DECLARATION)
 
     def get_default(self, parent: Properties | None = None, resource: Properties | None = None) -> Any:
         """Return the value that the property has if a template omits it.
@@ -299,7 +317,7 @@ class PropertyContext:
         if declared.has_default:
             return declared.default
 
-        if self.free:
+        if self.is_free_form:
             return ABSENT
         if self.shape.documented_default is not None:
             return self.shape.documented_default
@@ -325,9 +343,9 @@ class PropertyContext:
         """
         if self.declaration.has_default:
             return True
-        if self.create_only and WILDCARD not in self.pattern:
+        if self.create_only and WILDCARD not in self.schema_path:
             return False
-        is_top_level_scalar = len(self.pattern) == 1 and isinstance(self.shape.default, str | int | float)
+        is_top_level_scalar = len(self.schema_path) == 1 and isinstance(self.shape.default, str | int | float)
         return is_top_level_scalar or self.shape.documented_default is not None
 
 
@@ -351,12 +369,12 @@ def get_record_context(record: ResourceState) -> PropertyContext:
     return get_root_context(record.resource_type, by_service=record.provisioned_by != "cc-api")
 
 
-def to_pattern(path: Path) -> SchemaPath:
+def to_wildcard_path(path: Path) -> SchemaPath:
     """Replace the list indexes of a path: `Rules.0.Id` becomes `Rules.*.Id`."""
-    pattern = []
+    schema_path = []
     for step in path:
         if isinstance(step, int):
-            pattern.append(WILDCARD)
+            schema_path.append(WILDCARD)
         else:
-            pattern.append(step)
-    return tuple(pattern)
+            schema_path.append(step)
+    return tuple(schema_path)

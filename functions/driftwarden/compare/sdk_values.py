@@ -79,7 +79,7 @@ def _map_additions(call: SdkCall, root: PropertyContext) -> Iterator[tuple[str, 
             if name.lower() not in list_names:
                 continue
             prop = root.get_child(name)
-            if prop.is_resource_tags or prop.pattern in prop.rules.owned_by or is_deeply_empty(value):
+            if prop.is_resource_tags or prop.schema_path in prop.rules.owned_by or is_deeply_empty(value):
                 continue
             yield prop.name, list_or_empty(value) or [value]
 

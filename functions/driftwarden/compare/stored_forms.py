@@ -53,7 +53,7 @@ def matches_schema_transform(
     prop: PropertyContext, parent: Properties, baseline: Properties, actual: Any
 ) -> bool:
     """Return whether a live value is the result of a `propertyTransform` of the registry schema."""
-    expressions = prop.rules.schema.transforms.get(prop.pattern)
+    expressions = prop.rules.schema.transforms.get(prop.schema_path)
     if expressions is None:
         return False
     if isinstance(actual, bool) and isinstance(parent.get(prop.name), bool):
@@ -62,7 +62,7 @@ def matches_schema_transform(
         return True
 
     # Transforms are relative to the parent or to the root; the latter name the top-level property.
-    root_expressions = [expression for expression in expressions if prop.pattern[0] in expression]
+    root_expressions = [expression for expression in expressions if prop.schema_path[0] in expression]
     return matches_transform(root_expressions, baseline, actual)
 
 

@@ -177,7 +177,7 @@ def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[SchemaPath
     elif isinstance(value, Mapping) and prop.shape.properties and not is_policy(value):
         for name, item in value.items():
             child = prop.get_child(name)
-            yield child.pattern, prop.get_schema_name(name) in prop.shape.properties
+            yield child.schema_path, prop.get_schema_name(name) in prop.shape.properties
             yield from _iter_fields(child, item)
 
 
@@ -190,5 +190,5 @@ def _drop_fields(prop: PropertyContext, value: Any, dropped: set[SchemaPath]) ->
     return {
         name: _drop_fields(child, value[name], dropped)
         for name, child in children.items()
-        if child.pattern not in dropped
+        if child.schema_path not in dropped
     }

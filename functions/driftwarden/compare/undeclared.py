@@ -105,7 +105,7 @@ class UndeclaredFinder:
             if self._has_additions(prop, expected, actual):
                 yield Difference(path=prop.path, expected=expected, live=actual)
             return
-        if prop.free or prop.closed:
+        if prop.is_free_form or prop.aws_adds_no_keys:
             return
         if isinstance(expected, Mapping) and isinstance(actual, Mapping):
             yield from self._find_in_object(prop, expected, actual)
@@ -138,7 +138,7 @@ class UndeclaredFinder:
         """Return whether a user must have set a value whose default is not known."""
         if self.differ.values.get_user_tags(prop, actual) or prop.declaration.never_defaulted:
             return True
-        if prop.create_only and WILDCARD not in prop.pattern and not prop.declaration.has_default:
+        if prop.create_only and WILDCARD not in prop.schema_path and not prop.declaration.has_default:
             return False
         policy = try_parse_json(actual)
         if is_policy(policy):
@@ -163,10 +163,12 @@ class UndeclaredFinder:
         Objects are checked field by field instead. AWS always fills in placement, such as subnets.
         """
         is_object = isinstance(actual, Mapping) and bool(prop.shape.properties)
-        if is_object or WILDCARD in prop.pattern or name_rules.PLACEMENT.search(prop.name):
+        if is_object or WILDCARD in prop.schema_path or name_rules.PLACEMENT.search(prop.name):
             return False
         is_api_only = (
-            prop.free and prop.rules.schema.root.properties and prop.pattern not in prop.rules.owned_by
+            prop.is_free_form
+            and prop.rules.schema.root.properties
+            and prop.schema_path not in prop.rules.owned_by
         )
         if is_api_only or (isinstance(actual, str) and name_rules.AWS_MANAGED_KEY.search(actual)):
             return False
@@ -225,7 +227,7 @@ def is_renamed_field(prop: PropertyContext, expected: Mapping[str, Any], key: st
     for name, value in expected.items():
         if prop.get_schema_name(name) == key:
             return True
-        convert = prop.rules.successors.get((*prop.pattern, name))
+        convert = prop.rules.successors.get((*prop.schema_path, name))
         if convert and value and key in convert(value):
             return True
     return False

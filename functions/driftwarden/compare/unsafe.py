@@ -116,7 +116,7 @@ class _UnsafeValueFinder:
         elif isinstance(value, list):
             if any(self._is_unsafe_element(prop, declared, item, default) for item in value):
                 yield Difference(path=prop.path, expected=declared, live=value)
-        elif declared is ABSENT and self._is_unsafe(prop, prop.pattern, default, value):
+        elif declared is ABSENT and self._is_unsafe(prop, prop.schema_path, default, value):
             yield Difference(path=prop.path, live=value)
 
     def _find_in_undeclared_object(
@@ -136,7 +136,7 @@ class _UnsafeValueFinder:
         for key, item in value.items():
             if key not in declared and not prop.path and prop.shape.get_field(key).required:
                 continue  # The deployed template must have declared it.
-            is_setting = key in prop.shape.properties and (*prop.pattern, key) not in prop.rules.owned_by
+            is_setting = key in prop.shape.properties and (*prop.schema_path, key) not in prop.rules.owned_by
             if not is_setting:
                 continue
             if key not in declared and is_renamed_field(prop, declared, key):
@@ -166,7 +166,7 @@ class _UnsafeValueFinder:
             if key in declared_by_key:
                 continue
             item_default = unwrap_pair(defaults_by_key.get(key, ABSENT))
-            if self._is_unsafe(prop.element, (*prop.pattern, key), item_default, unwrap_pair(item)):
+            if self._is_unsafe(prop.element, (*prop.schema_path, key), item_default, unwrap_pair(item)):
                 yield Difference(path=(*prop.path, key), live=item, parent=whole)
 
     def _is_unsafe_element(self, prop: PropertyContext, declared: Any, item: Any, default: Any) -> bool:

@@ -94,7 +94,11 @@ def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
 
     Services start returning such values when they launch a feature, so older observed baselines lack them.
     """
-    if prop.free or prop.closed or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, actual):
+    if (
+        prop.is_free_form
+        or prop.aws_adds_no_keys
+        or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, actual)
+    ):
         return False
     if isinstance(actual, Mapping):
         fields = {key: value for key, value in actual.items() if not is_empty(value) and value != ""}
@@ -129,7 +133,7 @@ def is_canonically_equal(expected: Any, actual: Any) -> bool:
 
 @trace_rule("AWS returns asterisks in place of this credential.", Verdict.NOT_CHECKED)
 def _is_masked(prop: PropertyContext, actual: str) -> bool:
-    is_mask = not prop.opaque and _SERVICE_MASK.fullmatch(actual)
+    is_mask = not prop.is_verbatim_text and _SERVICE_MASK.fullmatch(actual)
     return bool(is_mask and name_rules.CREDENTIAL.search(str(prop.path[-1])))
 
 
@@ -205,7 +209,7 @@ class ValueComparator:
             return True
         if not self.observed and _is_omitted_default(prop, expected, actual):
             return True
-        if prop.literal or isinstance(expected, Mapping | list) or isinstance(actual, Mapping | list):
+        if prop.has_exact_types or isinstance(expected, Mapping | list) or isinstance(actual, Mapping | list):
             return False
         left = scalars.stringify_scalar(expected)
         right = scalars.stringify_scalar(actual)
@@ -221,9 +225,9 @@ class ValueComparator:
         if documents is not None and is_canonically_equal(*documents):
             return True
         right = scalars.stringify_scalar(actual)
-        if prop.literal or not isinstance(right, str):
+        if prop.has_exact_types or not isinstance(right, str):
             return False
-        stored = not prop.free and _is_same_when_stored(prop, expected, right)
+        stored = not prop.is_free_form and _is_same_when_stored(prop, expected, right)
         if stored or expected == right:
             return True
         return not self.observed and _is_masked(prop, right)
@@ -286,9 +290,9 @@ class ValueComparator:
         """
         if not (isinstance(expected, str) or isinstance(actual, str)):
             return None
-        if prop.free and not prop.is_document:
+        if prop.is_free_form and not prop.is_document:
             return None
-        is_verbatim = prop.opaque and not prop.accepts_object_or_string
+        is_verbatim = prop.is_verbatim_text and not prop.accepts_object_or_string
         if is_verbatim and isinstance(expected, str) and isinstance(actual, str):
             return None
 
@@ -309,7 +313,7 @@ class ValueComparator:
             return False
         if not self.observed and (_is_masked(prop, actual) or _has_lost_non_ascii(prop, expected, actual)):
             return True
-        if prop.free:
+        if prop.is_free_form:
             return False
         if _is_same_when_stored(prop, expected, actual):
             return True
@@ -317,11 +321,11 @@ class ValueComparator:
 
     @trace_rule("AWS returns the declared value in an equivalent format.")
     def _is_equivalent_format(self, prop: PropertyContext, expected: str, actual: str) -> bool:
-        if prop.versioned and text.is_version_prefix(expected, actual):
+        if prop.allows_version_prefix and text.is_version_prefix(expected, actual):
             return True
         # A case difference in a create-only property cannot be a later edit.
         ignore_case = prop.create_only or actual.lower() in name_rules.TOGGLE_VALUES
-        if expected.lower() == actual.lower() and ignore_case and not prop.opaque:
+        if expected.lower() == actual.lower() and ignore_case and not prop.is_verbatim_text:
             return True
         normalize = scalars.normalize_enum_value
         if prop.shape.case_insensitive and normalize(expected) == normalize(actual):

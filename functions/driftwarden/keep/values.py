@@ -50,7 +50,7 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
     takes_only_text = prop.shape.json_types == ("string",) and not prop.shape.has_type_variants
     if isinstance(live, Mapping) and takes_only_text:
         return json.dumps(live)
-    if prop.free or prop.closed or prop.is_document:
+    if prop.is_free_form or prop.aws_adds_no_keys or prop.is_document:
         return live
 
     value: Any
@@ -74,7 +74,7 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
 
 def _to_declared_fields(prop: PropertyContext, live: Mapping[str, Any]) -> dict[str, Any]:
     # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
-    switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown]
+    switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown_field]
     if not all(live[key] for key in switches):
         return {}
     fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
@@ -222,7 +222,7 @@ class ValuePlanner:
             return self._merge_maps(prop, declared, live)
         if isinstance(declared, list) and isinstance(live, list):
             return self._merge_lists(prop, declared, live)
-        if prop.free and (isinstance(declared, list) or isinstance(live, list)):
+        if prop.is_free_form and (isinstance(declared, list) or isinstance(live, list)):
             # In a policy, a value and a list with only that value are the same.
             items = self._merge_lists(prop, wrap_in_list(declared), wrap_in_list(live))
             if isinstance(declared, list) or len(items) != 1:
@@ -264,7 +264,7 @@ class ValuePlanner:
         return merged
 
     def _is_in_policy(self, prop: PropertyContext) -> bool:
-        return prop.free and any("Polic" in step for step in prop.pattern)
+        return prop.is_free_form and any("Polic" in step for step in prop.schema_path)
 
     def _is_same(self, prop: PropertyContext, declared: Any, live: Any) -> bool:
         """Return whether a declared value means the same as the live one, so that it need not change."""
@@ -280,9 +280,9 @@ class ValuePlanner:
 
     def _stays_declared(self, prop: PropertyContext, declared: Any) -> bool:
         """Return whether a declared field stays although the live value lacks it."""
-        if prop.never_read_back or prop.is_unread or prop.is_unknown:
+        if prop.never_read_back or prop.is_unread or prop.is_unknown_field:
             return True
-        if prop.free:
+        if prop.is_free_form:
             return False
         is_unset = to_declared_value(prop, declared) is ABSENT
         return is_unset or normalize(declared) == normalize(prop.get_default())

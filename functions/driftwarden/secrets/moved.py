@@ -44,9 +44,9 @@ def _widen(prop: PropertyContext, mask: SecretMask, expected: Any, live: Any) ->
         for name, child in mask.fields.items()
     }
     # Only entries with user-defined names: AWS omits many secret fields of a schema, such as passwords.
-    if any(prop.get_child(name).free and not live.get(name) for name in fields):
+    if any(prop.get_child(name).is_free_form and not live.get(name) for name in fields):
         changed = (name for name, value in live.items() if str(value) != str(expected.get(name, ABSENT)))
-        fields |= {name: FULL_MASK for name in changed if prop.get_child(name).free}
+        fields |= {name: FULL_MASK for name in changed if prop.get_child(name).is_free_form}
     return replace(mask, fields=fields)
 
 

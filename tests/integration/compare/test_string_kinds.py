@@ -39,7 +39,7 @@ def wrap_at_path(path: tuple[str, ...], text: str) -> Any:
 
 
 def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | str, *, observed: bool) -> bool:
-    pattern = prop.pattern
+    pattern = prop.schema_path
     if not observed and any(
         pattern[:end] in prop.rules.schema.transforms for end in range(1, len(pattern) + 1)
     ):
@@ -53,8 +53,8 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
             or prop.value_kind in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
         )
     if string_kind == "json":
-        kept = prop.opaque and not prop.accepts_object_or_string
-        return not kept and (not prop.free or prop.is_document)
+        kept = prop.is_verbatim_text and not prop.accepts_object_or_string
+        return not kept and (not prop.is_free_form or prop.is_document)
     if string_kind == "version":
         return prop.declared_kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
     kept = string_kind in (

@@ -43,7 +43,13 @@ def iter_edits(prop: PropertyContext, declared: Any, live: Any, path: Path) -> I
     fields = declared if isinstance(declared, dict) else {}
     for name, value in live.items() if isinstance(live, dict) else ():
         child = prop.get_child(name)
-        if child.free or child.read_only or child.create_only or child.is_resource_tags or child.is_document:
+        if (
+            child.is_free_form
+            or child.read_only
+            or child.create_only
+            or child.is_resource_tags
+            or child.is_document
+        ):
             continue
         is_optional = not child.shape.required and child.get_default({}) is ABSENT
         if isinstance(value, dict | list):

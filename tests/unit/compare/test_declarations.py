@@ -81,7 +81,7 @@ def get_context(context: PropertyContext, path: str) -> PropertyContext:
 def is_known_set(context: PropertyContext) -> bool:
     """Return whether the schema or a name rule already treats the list as unordered."""
     shape, name = context.shape, context.list_name
-    if name in name_rules.ORDERED_LISTS or context.free or context.matcher:
+    if name in name_rules.ORDERED_LISTS or context.is_free_form or context.has_unordered_lists:
         return False
     element = shape.element
     single = bool(element.json_types) and not {"object", "array"} & set(element.json_types)
@@ -116,7 +116,7 @@ def iter_list_contexts(
     context: PropertyContext, ancestors: tuple[str, ...] = ()
 ) -> Iterator[PropertyContext]:
     """Yield every list in a schema, entering recursive definitions at most twice."""
-    if len(context.pattern) > MAX_DEPTH:
+    if len(context.schema_path) > MAX_DEPTH:
         return
     if "items" in context.shape.node:
         yield context
@@ -132,7 +132,7 @@ def iter_list_contexts(
 def needs_name_rule(context: PropertyContext) -> bool:
     """Return whether neither the schema nor a declaration defines the list's ordering."""
     has_rule = context.shape.unordered or context.shape.format in ID_LIST_FORMATS or context.declared_kind
-    return context.is_list and not (has_rule or context.free)
+    return context.is_list and not (has_rule or context.is_free_form)
 
 
 def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:
@@ -145,5 +145,5 @@ def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> No
     for name in name_rules.UNORDERED_LISTS:
         reached = [context for context in contexts if context.list_name == name]
         types = {context.rules.schema.name for context in reached}
-        deep = any(context.pattern.count("Statement") > 1 for context in reached)
+        deep = any(context.schema_path.count("Statement") > 1 for context in reached)
         assert len(types) >= 4 or deep, f"{name} is needed by {sorted(types)}: declare it there"

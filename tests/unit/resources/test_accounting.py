@@ -20,7 +20,13 @@ VALUE = "a value that is no default"
 
 def iter_objects(prop: PropertyContext, path: Path, seen: set[int]) -> Iterator[tuple[PropertyContext, Path]]:
     """Yield each object of a schema once, with the path of an example."""
-    if prop.closed or prop.is_resource_tags or prop.never_read_back or prop.read_only or prop.is_unread:
+    if (
+        prop.aws_adds_no_keys
+        or prop.is_resource_tags
+        or prop.never_read_back
+        or prop.read_only
+        or prop.is_unread
+    ):
         return
     if (fields := prop.shape.properties) and id(fields) not in seen:
         seen.add(id(fields))
@@ -71,7 +77,7 @@ def iter_faults(type_name: str, reader: str) -> Iterator[str]:
         differing, other_gaps = omit(type_name, reader, path, [n for n in names if n not in unreadable])
         for name in names:
             accounted = gaps if name in unreadable else [*differing, *other_gaps]
-            if is_editable(type_name, fields[name].pattern) and not is_within((*path, name), accounted):
+            if is_editable(type_name, fields[name].schema_path) and not is_within((*path, name), accounted):
                 yield f"{type_name} {reader}: {(*path, name)} is skipped silently"
 
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.elements import get_property, is_list_element, to_plain_text, unwrap_pair
-from driftwarden.compare.rules import to_pattern
+from driftwarden.compare.rules import to_wildcard_path
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.grants import (
@@ -113,7 +113,7 @@ class StackClassifier:
         if _ACCESS_PATH.search(".".join(map(str, path))):
             levels.append(SeverityLevel.CRITICAL)
         for leaf, _ in iter_leaves(get_value(record.properties, path), path):
-            pattern = to_pattern(leaf)
+            pattern = to_wildcard_path(leaf)
             levels += (rule.level for rule in get_rules_for_path(record.resource_type, pattern))
         return min(levels, key=lambda level: level.rank, default=_DEFAULT_SEVERITY.level)
 

@@ -50,7 +50,7 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
         before = parse_number(leaf.before)
 
     # A variable or parameter can use 1 and 0 as a switch.
-    is_switch = prop.free and before in (1, None) and after == 0
+    is_switch = prop.is_free_form and before in (1, None) and after == 0
     if after in (before, default) or is_switch or _is_harmless(leaf, resource_type):
         return None
 

@@ -240,7 +240,7 @@ class SharedProperty:
         return False
 
     def _find_declarations(self, stack: SiblingLookup) -> list[Any]:
-        return list(self.prop.rules.owned_by[self.prop.pattern](self._differ.record, stack))
+        return list(self.prop.rules.owned_by[self.prop.schema_path](self._differ.record, stack))
 
     def _strip(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
         """Remove what `stacks` declare, except list elements in `own`. Other values are replaced by `own`."""
@@ -256,11 +256,11 @@ class SharedProperty:
         return value
 
     def _get(self, value: Any) -> Any:
-        return get_value(value, self.prop.pattern)
+        return get_value(value, self.prop.schema_path)
 
     def _set(self, properties: Properties, value: Any) -> Properties:
         if self._get(properties) != value:
-            properties = replace_value(properties, self.prop.pattern, value)
+            properties = replace_value(properties, self.prop.schema_path, value)
         return properties
 
 

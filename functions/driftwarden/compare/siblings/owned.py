@@ -42,7 +42,7 @@ def remove_sibling_values(
     Returns:
         The reduced value, or the `actual` object itself if nothing was removed.
     """
-    find_owned = prop.rules.owned_by.get(prop.pattern)
+    find_owned = prop.rules.owned_by.get(prop.schema_path)
     if find_owned is None:
         if not isinstance(actual, Mapping):
             return actual
@@ -98,7 +98,7 @@ def list_owning_siblings(
     record: ResourceState, context: ComparisonContext, prop: PropertyContext
 ) -> list[ResourceState]:
     """Return the stack's resources that declare a part of another resource's property."""
-    find_owned = prop.rules.owned_by.get(prop.pattern)
+    find_owned = prop.rules.owned_by.get(prop.schema_path)
     if find_owned is None:
         return []
 
@@ -128,8 +128,8 @@ def _remove_from_fields(
 
 
 def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
-    depth = len(prop.pattern)
-    return {path[depth] for path in prop.rules.owned_by if path[:depth] == prop.pattern != path}
+    depth = len(prop.schema_path)
+    return {path[depth] for path in prop.rules.owned_by if path[:depth] == prop.schema_path != path}
 
 
 def has_policy_resource(record: ResourceState, context: ComparisonContext) -> bool:

@@ -257,12 +257,12 @@ class SafeguardFinder:
         live = self._result.live or {}
         context = self._scanner.context
         prop = get_property(record.resource_type, (difference.parent or difference).path)
-        if prop.pattern in prop.rules.detachable and _list_denials(live.get("PolicyDocument")):
+        if prop.schema_path in prop.rules.detachable and _list_denials(live.get("PolicyDocument")):
             yield _DENIES  # The resource is the policy, and the element is a principal.
         if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
             yield from self._check_managed_policy(difference.live)
         # The rest applies only to lists to which other resources of the stack add elements.
-        if prop.pattern not in prop.rules.owned_by:
+        if prop.schema_path not in prop.rules.owned_by:
             return
 
         # An inline policy can replace a managed one, and the reverse.

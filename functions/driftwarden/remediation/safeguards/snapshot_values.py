@@ -157,7 +157,7 @@ def _is_allowed(prop: PropertyContext, live: Any, value: Any, declared: Sequence
 
     1. The live value and the template's own value are allowed.
     2. A removal is allowed if the template declares nothing here.
-    3. A policy, a document or a free-form map (`prop.free`) may not change.
+    3. A policy, a document or a free-form map (`prop.is_free_form`) may not change.
     4. A map or list is allowed if each of its parts is.
     5. A scalar must be undeclared, and a boolean, a number or one of the schema's enum values.
     """
@@ -166,7 +166,7 @@ def _is_allowed(prop: PropertyContext, live: Any, value: Any, declared: Sequence
     if is_unset(value):
         return not declared and live is not ABSENT
     is_document = prop.is_document and not prop.is_resource_tags
-    if prop.free or is_policy(live) or is_document:
+    if prop.is_free_form or is_policy(live) or is_document:
         return False
     if isinstance(value, Mapping):
         return _is_allowed_map(prop, live, value, declared)

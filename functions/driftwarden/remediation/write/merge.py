@@ -202,9 +202,9 @@ class BaselineMerger:
     def _keeps_extra_keys(self, prop: PropertyContext, expected: Any, *, keep_extra: bool) -> bool:
         """Return whether to keep live-only keys. Without a capture, they may be AWS defaults.
 
-        AWS adds no defaults to a policy, or to a document that it stores verbatim (`prop.literal`).
+        AWS adds no defaults to a policy, or to a document that it stores verbatim (`prop.has_exact_types`).
         """
-        return keep_extra and not self._has_capture and not prop.literal and not is_policy(expected)
+        return keep_extra and not self._has_capture and not prop.has_exact_types and not is_policy(expected)
 
     def _merge_list(self, prop: PropertyContext, expected: list[Any], actual: Any, path: Path) -> list[Any]:
         live = list_or_empty(actual)
@@ -304,7 +304,7 @@ def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
     """Convert to the schema's number or boolean type. Dynamic references always resolve to strings."""
     kinds = set(prop.shape.json_types)
     # Text stays text in a free-form map or document, and where the schema allows text or a structure.
-    if prop.free or kinds & {"string", "object", "array"}:
+    if prop.is_free_form or kinds & {"string", "object", "array"}:
         return text
     return parse_scalar(text, kinds)
 

@@ -44,7 +44,7 @@ def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
     The locked botocore has every field of the bundled schemas, so an upgrade clears a gap at one of them.
     """
     for path in sorted(context.unmodeled_paths, key=str):
-        if get_property_context(context.spec.name, path).is_unknown:
+        if get_property_context(context.spec.name, path).is_unknown_field:
             yield Gap(path=path, reason=UNSUPPORTED_REASON, fixable=False)
         else:
             reason = "the installed botocore cannot read it; upgrade boto3 and botocore"

@@ -51,7 +51,7 @@ class _CapturePruner:
         if isinstance(value, list):
             return [self.prune(prop.element, item, (*path, index)) for index, item in enumerate(value)]
         # Documents and tags are read whole, so a key that is missing from them was removed.
-        if not isinstance(value, Mapping) or prop.closed or prop.is_resource_tags:
+        if not isinstance(value, Mapping) or prop.aws_adds_no_keys or prop.is_resource_tags:
             return value
 
         kept = {}
@@ -76,9 +76,9 @@ def _is_missed_by_reader(context: ReadContext, prop: PropertyContext, path: Path
     if is_listed_as_unsupported:
         return True
 
-    is_outside_schema = prop.is_unknown
+    is_outside_schema = prop.is_unknown_field
     # A key of a free-form map is returned even if it has a name such as `Password`.
-    if is_outside_schema or (prop.never_read_back and not prop.free):
+    if is_outside_schema or (prop.never_read_back and not prop.is_free_form):
         return _is_dropped_by_reader(context, prop, path, value)
     return _is_still_in_responses(context, path, value)
 

@@ -92,11 +92,11 @@ def _is_determined_by(template: Any, value: Any) -> bool:
 def is_externally_managed(prop: PropertyContext) -> bool:
     """Return whether AWS, auto scaling or other resources change the property."""
     managed = (prop.rules.service_written, prop.rules.autoscaled_by, prop.rules.owned_by)
-    if prop.read_only or prop.versioned:
+    if prop.read_only or prop.allows_version_prefix:
         return True
-    if any(prop.pattern in patterns for patterns in managed):
+    if any(prop.schema_path in patterns for patterns in managed):
         return True
-    return prop.name in AWS_MANAGED_FIELDS and not prop.free
+    return prop.name in AWS_MANAGED_FIELDS and not prop.is_free_form
 
 
 def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) -> dict[str, Any]:

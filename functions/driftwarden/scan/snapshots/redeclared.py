@@ -60,7 +60,7 @@ def exclude_open_finding(finding: OpenFinding, captured: Any, encoder: ValueEnco
     default = _get_default(record, path)
     prop = get_property(record.resource_type, path)
     parent = get_property(record.resource_type, path[:-1])
-    if default is not ABSENT or prop.free or has_elements(parent) or isinstance(captured, Mapping):
+    if default is not ABSENT or prop.is_free_form or has_elements(parent) or isinstance(captured, Mapping):
         return default
     if captured in ("", False):
         return captured  # Removing the declaration is how a template says "off".

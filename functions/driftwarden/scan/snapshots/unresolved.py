@@ -305,7 +305,7 @@ def _iter_unresolved(
     if (
         not contains_unknown(expected)
         or prop.never_read_back
-        or not is_editable(prop.rules.schema.name, prop.pattern)
+        or not is_editable(prop.rules.schema.name, prop.schema_path)
     ):
         return
     if isinstance(expected, Mapping) and isinstance(live, Mapping):

@@ -118,7 +118,7 @@ def is_hashed(kind: str, path: str) -> bool:
     for name in path.split("."):
         props.append(props[-1].element if name == "*" else props[-1].get_child(name))
     is_skipped = any(prop.never_read_back or is_externally_managed(prop) for prop in props)
-    return not is_skipped and is_editable(f"AWS::{kind}", props[-1].pattern)
+    return not is_skipped and is_editable(f"AWS::{kind}", props[-1].schema_path)
 
 
 SCALAR_EDITS = [

@@ -120,7 +120,7 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
         return LiveValue(path, value, is_changed=False)
     # A finding leaves out the elements that other resources add, so its digest is not that of the list.
     prop = get_property(finding.type, path)
-    is_shared = value is not ABSENT and prop.pattern in prop.rules.owned_by
+    is_shared = value is not ABSENT and prop.schema_path in prop.rules.owned_by
     if not has_hash and (MASK in str(shown) or is_shared):
         return LiveValue(path, value, is_changed=None)
     return LiveValue(path, value, is_changed=True)
