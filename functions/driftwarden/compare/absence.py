@@ -1,6 +1,9 @@
 """Decide whether a value is equivalent to a missing one.
 
 For example, a template declares `FifoQueue: false`, and SQS returns no such attribute. That is not drift.
+
+`comparator.observed` is True if the expected values were read from AWS after a deploy (captured), and False
+if they come from the template.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 
 @trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)
-def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool:
+def is_unset(comparator: ValueComparator, prop: PropertyContext, value: Any) -> bool:
     """Return whether a value is empty, is the default, or contains only AWS-generated tags."""
     if value is None:
         return True
@@ -24,32 +27,33 @@ def is_unset(values: ValueComparator, prop: PropertyContext, value: Any) -> bool
         return True
     if prop.is_default(value):
         return True
-    return (value == "" and not prop.is_free_form) or values.has_no_user_tags(prop, value)
+    return (value == "" and not prop.is_free_form) or comparator.has_no_user_tags(prop, value)
 
 
-def is_equivalent_to_absent(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+def is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` matches a property that AWS did not return."""
-    if is_unset(values, prop, expected):
+    if is_unset(comparator, prop, expected):
         return True
     if isinstance(expected, SecretText) and prop.never_read_back and _may_be_omitted(prop):
         return True
-    if _is_uncovered(values, prop):
+    if _is_uncovered(comparator, prop):
         return True
-    if not values.observed:
+    # AWS never returns some template values. It did return a captured value, so its loss counts.
+    if not comparator.observed:
         if _may_be_omitted(prop):
             return True
         if _is_false_flag(prop, expected) or _is_reset_value(prop, expected):
             return True
 
     if isinstance(expected, Mapping) and not prop.shape.is_map and not prop.is_free_form:
-        return _has_only_defaults(values, prop, expected)
+        return _has_only_defaults(comparator, prop, expected)
     return False
 
 
 @trace_rule("The read does not cover this property.", Verdict.NOT_CHECKED)
-def _is_uncovered(values: ValueComparator, prop: PropertyContext) -> bool:
+def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
     # A captured value shows that AWS returns the field, even if the schema lacks it.
-    return prop.is_unread or (prop.is_unknown_field and not values.observed)
+    return prop.is_unread or (prop.is_unknown_field and not comparator.observed)
 
 
 @trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)
@@ -59,6 +63,7 @@ def _may_be_omitted(prop: PropertyContext) -> bool:
 
 @trace_rule("AWS omits flags that are false.", Verdict.DEFAULT)
 def _is_false_flag(prop: PropertyContext, expected: Any) -> bool:
+    """Match a false flag, unless its default is true: a missing flag then means true."""
     if isinstance(expected, Mapping | list) or prop.is_free_form:
         return False
     disabled = expected is False or (
@@ -78,14 +83,16 @@ def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
 @trace_rule(
     "A required field cannot have been removed, so AWS omitted it from the response.", Verdict.NOT_CHECKED
 )
-def is_required_scalar(values: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+def is_required_scalar(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` is a scalar that the schema requires."""
     is_scalar = not isinstance(expected, Mapping | list)
-    return is_scalar and not values.observed and not prop.is_free_form and prop.shape.required
+    return is_scalar and not comparator.observed and not prop.is_free_form and prop.shape.required
 
 
 @trace_rule("The object is disabled, or contains only defaults and write-only values.")
-def _has_only_defaults(values: ValueComparator, prop: PropertyContext, expected: Mapping[str, Any]) -> bool:
+def _has_only_defaults(
+    comparator: ValueComparator, prop: PropertyContext, expected: Mapping[str, Any]
+) -> bool:
     if is_disabled(expected) and not prop.shape.required:
         return True
     for key, value in expected.items():
@@ -93,6 +100,6 @@ def _has_only_defaults(values: ValueComparator, prop: PropertyContext, expected:
         if isinstance(value, SecretText) or value is UNKNOWN:
             return False
         switched_off = value is False and key.endswith("Enabled")
-        if not switched_off and not is_equivalent_to_absent(values, child, value):
+        if not switched_off and not is_equivalent_to_absent(comparator, child, value):
             return False
     return True

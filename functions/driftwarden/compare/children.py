@@ -2,6 +2,10 @@
 
 A child is attached to a parent resource, as a subscription is to a topic. Its owner is the resource that
 declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subscribe`.
+
+A `declaration` (`DeclaredBy`) describes one type of owner. Its `parent` is the property that names the
+parent, such as `TopicArn`. Its `keys` identify the children that an owner declares, and `child_key` is the
+live field to match them with. A value is *hidden* if it is secret or unresolved.
 """
 
 from __future__ import annotations
@@ -61,6 +65,8 @@ class ChildMatcher:
 
     def find_declarations(self, children: Sequence[Child]) -> list[ResourceState | None]:
         """Find the resource that declares each live child, including CDK `AwsCustomResource` calls.
+
+        The first owner wins, and ordinary resources come before SDK calls.
 
         Returns:
             One entry per child, in order: the declaring resource, or None.
@@ -135,6 +141,7 @@ class ChildMatcher:
         return uncertain
 
     def _list_uncertain_keys(self, declaration: DeclaredBy) -> set[str]:
+        """Return the keys of the children that may be declared. An unknown key stands for any child."""
         keys: set[str] = set()
         for record in self._resources.find_by_type(declaration.resource_type):
             is_target_hidden = False
@@ -162,6 +169,7 @@ class ChildMatcher:
         if declaration.ignore_case:
             references = [text.lower() for text in references]
             names = names | set(map(str.lower, names))
+        # The parent's name is missing or secret, so look for it in the owner's composite id.
         if not references or any("{{resolve:" in reference for reference in references):
             references += re.split(r"[|,]", record.physical_id)
         return self._mentions(references, names)

@@ -3,6 +3,9 @@
 1. Expect the values that controllers, such as a schedule, have set (`controllers.py`).
 2. Compare each property (`differ.py`), and look for undeclared values (`undeclared.py`).
 3. Drop the differences that other stacks declare (`ownership.py`).
+
+The baseline holds the expected properties: the template's (`record.properties`), or those that were captured
+from AWS after a deploy (`record.observed`). An undeclared value is live, but not in the baseline.
 """
 
 from __future__ import annotations
@@ -57,7 +60,7 @@ def compare(
         own = replace(own, within_stack=result)
     rules = differ.root.rules
     if rules.controlled_by or rules.autoscaled_by:
-        return _mark_awaited(differ, live, result, own)
+        return _mark_awaiting_deployment(differ, live, result, own)
     return own
 
 
@@ -77,7 +80,7 @@ class _FinishedDeployments(OtherStacks):
                 yield other
 
 
-def _mark_awaited(
+def _mark_awaiting_deployment(
     differ: ResourceDiffer, live: Mapping[str, Any], result: ComparisonResult, own: ComparisonResult
 ) -> ComparisonResult:
     """Mark the differences that will be explained once another stack's running deploy ends.
@@ -130,6 +133,7 @@ def _diff_baseline(
             actual = get_alternate_value(differ.root, key, expected, live)
 
         is_only_captured = differ.observed and key not in differ.record.properties
+        # It was neither declared nor set at the deploy, so a value here is an addition.
         if is_only_captured and is_empty(expected):
             undeclared.extend(diff_undeclared(differ, differ.root.get_child(key), expected, actual))
             continue
@@ -144,6 +148,7 @@ def _diff_baseline(
 
 def _diff_uncaptured(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
     """Compare the declared properties that an observed baseline lacks with their template values."""
+    # If AWS lacks one too, it counts only if cdkd never captures it (`rules.uncaptured`).
     comparable = {*live, *differ.root.rules.uncaptured} - differ.baseline.keys()
     for key in differ.record.properties:
         if key in comparable:

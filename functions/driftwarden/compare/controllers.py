@@ -39,9 +39,9 @@ def apply_controllers(
     root = get_record_context(record)
     template = record.properties
     baseline = apply_sdk_calls(record, baseline, live, context)
-    for pattern, controller in root.rules.controlled_by.items():
-        uncaptured = pattern[0] in template and pattern[0] not in baseline
-        expected = template if uncaptured else baseline
+    for schema_path, controller in root.rules.controlled_by.items():
+        is_only_in_template = schema_path[0] in template and schema_path[0] not in baseline
+        expected = template if is_only_in_template else baseline
         value = ControlledValue(
             record=record,
             account_id=context.account_id,
@@ -52,8 +52,8 @@ def apply_controllers(
             expected=expected,
             actual=live,
         )
-        updated = _apply(controller, root, pattern, value)
-        if uncaptured:
+        updated = _apply(controller, root, schema_path, value)
+        if is_only_in_template:
             template = updated
         else:
             baseline = updated
@@ -63,10 +63,13 @@ def apply_controllers(
     return record, baseline
 
 
-def _apply(controller: Controller, prop: PropertyContext, rest: SchemaPath, value: ControlledValue) -> Any:
-    """Return `value.expected` with the rule applied at the path `rest`. Elements are paired by index."""
+def _apply(controller: Controller, prop: PropertyContext, subpath: SchemaPath, value: ControlledValue) -> Any:
+    """Return `value.expected` with the controller's result at `subpath`, such as `Rules.*.State`.
+
+    List elements are paired by index. A result of ABSENT removes the field.
+    """
     expected = value.expected
-    if not rest:
+    if not subpath:
         before = expected
         if before is ABSENT:
             before = value.declared
@@ -74,18 +77,18 @@ def _apply(controller: Controller, prop: PropertyContext, rest: SchemaPath, valu
         if _is_set_by_controller(prop, before, after):
             return after
         return expected
-    if rest[0] == WILDCARD and isinstance(expected, list):
+    if subpath[0] == WILDCARD and isinstance(expected, list):
         return [
-            _apply(controller, prop.element, rest[1:], _descend(value, str(index), item))
+            _apply(controller, prop.element, subpath[1:], _descend(value, str(index), item))
             for index, item in enumerate(expected)
         ]
     if not isinstance(expected, Mapping):
         return expected
-    child = _descend(value, rest[0], expected.get(rest[0], ABSENT))
-    updated = _apply(controller, prop.get_child(rest[0]), rest[1:], child)
+    child = _descend(value, subpath[0], expected.get(subpath[0], ABSENT))
+    updated = _apply(controller, prop.get_child(subpath[0]), subpath[1:], child)
     if updated is child.expected:
         return expected
-    return {key: item for key, item in {**expected, rest[0]: updated}.items() if item is not ABSENT}
+    return {key: item for key, item in {**expected, subpath[0]: updated}.items() if item is not ABSENT}
 
 
 def _descend(value: ControlledValue, step: str, expected: Any) -> ControlledValue:

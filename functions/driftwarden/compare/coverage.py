@@ -50,10 +50,12 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
         if not is_editable(record.resource_type, prop.schema_path):
             continue
         if reason := _explain_uncovered(record, prop):
+            # The read lacks this field, so a difference in its parent says nothing about it.
             is_compared = any(is_within(other, [path]) for other in differing)
         else:
+            # A list is reported as a whole, so look for a difference at the path before any index.
             outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
-            is_compared = overlaps(outside_lists, differing) or _may_be_omitted(record, prop, value)
+            is_compared = overlaps(outside_lists, differing) or _is_implied_by_absence(record, prop, value)
         if not is_compared:
             # A function's code is not returned either, but it can be downloaded.
             write_only = bool(reason) and prop.never_read_back and path[0] != "Code"
@@ -124,6 +126,7 @@ def _iter_missing(
     for name, values in _group_fields(declared).items():
         child = prop.get_child(prop.get_schema_name(name))
         returned = _list_returned(child, name, objects)
+        # Removed elements must not make the field look missing, so expect at most one per live object.
         expected_count = min(len(values), max(len(objects), 1))
         if len(returned) < expected_count:
             if child.never_read_back or child.is_unread or child.is_unknown_field:
@@ -188,9 +191,13 @@ def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
     return ""
 
 
-def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) -> bool:
-    """Return whether a response without the property shows that it has this value."""
+def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: Any) -> bool:
+    """Return whether a response without the property shows that it has this value.
+
+    For example, AWS omits a flag that is false, or a value that is the default.
+    """
     declaration = prop.declaration
+    # These values are compared in a converted form, or as a part of another property.
     if (
         declaration.successor
         or declaration.normalize
@@ -203,7 +210,7 @@ def _may_be_omitted(record: ResourceState, prop: PropertyContext, value: Any) ->
     if _is_false_or_empty(value) or has_unknown(value) or is_controlled:
         return True
     if isinstance(value, Mapping):
-        fields = (_may_be_omitted(record, prop.get_child(name), item) for name, item in value.items())
+        fields = (_is_implied_by_absence(record, prop.get_child(name), item) for name, item in value.items())
         if is_disabled(value) or all(fields):
             return True
 
@@ -232,6 +239,7 @@ def _is_removable(prop: PropertyContext, value: Any) -> bool:
     if prop.shape.required or _is_false_or_empty(value):
         return False
     if prop.name in rules.uncaptured or prop.is_resource_tags or is_policy(try_parse_json(value)):
+        # `service_readable` is empty for Cloud Control, which is assumed to return all of these.
         return prop.name in rules.service_readable or not rules.service_readable
     return prop.name in rules.service_readable and prop.declaration.never_defaulted
 

@@ -1,4 +1,13 @@
-"""Recursive diff of a resource's baseline and live properties."""
+"""Recursive diff of a resource's baseline and live properties.
+
+Terms:
+- Baseline: the expected properties. If `observed`, they were read from AWS after a deploy (captured).
+  Otherwise they are the template's.
+- Sibling: another resource of the stack, such as an ingress rule that adds to a security group.
+- ABSENT is a missing value. UNKNOWN could not be resolved.
+
+`@trace_rule` records its text as the explanation of a match. It does not change the result.
+"""
 
 from __future__ import annotations
 
@@ -90,6 +99,7 @@ class ResourceDiffer:
         return replace(self, observed=False, values=replace(self.values, observed=False))
 
     def _has_template_value(self, prop: PropertyContext, expected: Any) -> bool:
+        """Return whether the scan replaced this captured value with the template's."""
         paths = self.record.template_paths
         return bool(paths) and self.observed and expected is not ABSENT and is_within(prop.path, paths)
 
@@ -112,7 +122,15 @@ class ResourceDiffer:
         return next(self.walk(prop, expected, actual), None) is None
 
     def walk(self, prop: PropertyContext, expected: Any, actual: Any) -> Iterator[Difference]:
-        """Yield all differences at or below this property."""
+        """Yield all differences at or below this property.
+
+        The first case that applies decides:
+        1. Equal or unknown values are no difference.
+        2. A template value inside a captured baseline is compared by the rules for templates.
+        3. A value that AWS manages is no difference.
+        4. A live value that was declared but not captured is compared with the template.
+        5. A removed, added or changed value is a difference, unless a rule explains it.
+        """
         is_unknown = expected is UNKNOWN and not self._is_confirmed_absent(prop, actual)
         if is_unknown or actual is UNKNOWN or expected == actual:
             record_decision(prop.path, (expected, actual))
@@ -161,6 +179,7 @@ class ResourceDiffer:
     def _is_set_by_sibling(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         if is_in_scaling_range(self.record, self.context, prop.schema_path, actual, self.element):
             return True
+        # A sibling may fill in a value that was off or empty. Removing its part then gives `expected`.
         return expected in ("", False) and self.remove_sibling_values(prop, expected, actual) is expected
 
     @trace_rule("AWS upgraded the version within the range that the template declares.")
@@ -287,6 +306,7 @@ class ResourceDiffer:
                 child = replace(child, path=(*prop.path, key))
             yield from self.diff_field(child, expected, value, actual.get(live_key, ABSENT))
 
+        # Extra live keys count only if the baseline is complete: a capture, or a user-written document.
         if (self.observed or prop.aws_adds_no_keys) and not disabled:
             for key, value in actual.items():
                 if key not in seen and not self._is_new_field(prop.get_child(key), prop):
@@ -323,7 +343,8 @@ class ResourceDiffer:
         return not self.observed and matches_schema_transform(prop, parent, self.baseline, actual)
 
     def _is_confirmed_absent(self, prop: PropertyContext, actual: Any) -> bool:
-        # An unknown template value may be `AWS::NoValue` or empty.
+        """Return whether a value was removed, although its expected content (a secret, say) is UNKNOWN."""
+        # An unknown template value may be `AWS::NoValue` or empty, so its absence proves nothing.
         is_unknown = any(value.path == prop.path for value in self.record.unknown_values)
         is_missing = actual is ABSENT or actual is None
         return is_missing and not prop.never_read_back and not is_unknown

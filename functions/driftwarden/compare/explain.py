@@ -142,6 +142,7 @@ def _list_rule_decisions(decision: Decision, inner: list[Decision], args: Sequen
         for index, item in enumerate(inner):
             if item.verdict.is_accepted:
                 inner[index] = replace(decision, path=item.path, covers=item.covers)
+    # If nested values have or need their own decisions, this one must not stand for them.
     if inner or not decision.covers:
         return [*inner, replace(decision, path=path, covers=False)]
     with record_decisions(inner):

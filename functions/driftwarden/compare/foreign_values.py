@@ -50,7 +50,10 @@ def iter_declarations(context: ComparisonContext, *type_names: str) -> Iterator[
 def check_candidates(
     context: ComparisonContext, type_names: Sequence[str], may_declare: Callable[[ResourceState], bool]
 ) -> Answer:
-    """Return whether a stack declares a value that no deployed resource is known to declare.
+    """Return whether a value without a known owner may still have one.
+
+    The answer is unknown if a resource passes `may_declare` or is being removed, or if a stack could not be
+    read.
 
     Args:
         context: The scanned stack and the others.
@@ -103,7 +106,11 @@ def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) 
 
 
 def _allow_for_deployment(answer: Answer, owner: ResourceState, context: ComparisonContext) -> Answer:
-    """Return `answer`, or unknown if the owner's declaration may not be the one that is deployed."""
+    """Return `answer`, or unknown if the owner's declaration may not be the one that is deployed.
+
+    A failed or unfinished owner makes any answer unknown. A mismatch with another stack stays NO only if that
+    stack is not changing, and the outputs that the owner uses are certain.
+    """
     if owner.is_deployed.is_unknown:
         return owner.is_deployed
     if answer.is_no and isinstance(owner, ForeignResource):
@@ -115,7 +122,10 @@ def _allow_for_deployment(answer: Answer, owner: ResourceState, context: Compari
 
 
 def _has_uncertain_output(owner: ForeignResource, context: ComparisonContext) -> bool:
-    """A resource is listed twice if it uses an output that may have changed. See `CurrentOutputs`."""
+    """Return whether the owner uses a stack output that may have changed since its deploy.
+
+    The lookup lists such a resource twice, so we count its entries.
+    """
     others = context.other_stacks.find_by_type(owner.resource_type)
     return sum((other.stack, other.logical_id) == (owner.stack, owner.logical_id) for other in others) > 1
 

@@ -27,7 +27,11 @@ ID_LIST_FORMATS = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListComparator:
-    """Compares two lists of one property, using `is_equivalent` for their elements."""
+    """Compares two lists of one property, using `is_equivalent` for their elements.
+
+    `observed` is True if the expected values were read from AWS after a deploy (captured), and False if they
+    come from the template.
+    """
 
     prop: PropertyContext
     observed: bool
@@ -35,7 +39,12 @@ class ListComparator:
 
     @trace_rule("Each expected element matches a live one.", covers=False)
     def are_equivalent(self, expected: list[Any], actual: list[Any], declared: Any) -> bool:
-        """Compare two lists. `declared` is the template's value for this property."""
+        """Compare two lists. `declared` is the template's value for this property.
+
+        A kind that the resource type declares comes first: attributes, keyed, or "at least these elements".
+        Header names ignore order and case. Other lists keep their order, unless they are declared as sets, or
+        look like sets and are not declared as ordered.
+        """
         expected = [item for item in expected if item is not None]
         actual = [item for item in actual if item is not None]
 
@@ -46,6 +55,7 @@ class ListComparator:
             return self._match_by_key(expected, actual, rule)
         if rule is ComparisonKind.AT_LEAST:
             missing, extra = find_unmatched(expected, actual, self._is_same_element)
+            # AWS adds elements to a template's list. A capture has those, so it allows only disabled extras.
             return not missing and (not self.observed or all(map(_is_disabled_element, extra)))
         if self.prop.is_header_list:
             return self._match_headers(expected, actual)
@@ -66,7 +76,11 @@ class ListComparator:
         return self.is_equivalent(self.prop.element, expected, actual)
 
     def _is_set(self, expected: list[Any], actual: list[Any]) -> bool:
-        """Return whether the order of a list means nothing, judging by its name, schema and elements."""
+        """Return whether the order of a list means nothing, judging by its name, schema and elements.
+
+        Stronger evidence comes first: known names and the schema, then the form of the elements (ids, pairs,
+        priorities), and last a guess. There is no guess for user-defined keys or names that suggest an order.
+        """
         shape = self.prop.shape
         name = self.prop.list_name
         if not self.prop.is_list or name in name_rules.ORDERED_LISTS:
@@ -132,10 +146,11 @@ class ListComparator:
             return self._match_in_any_order(expected, actual)
 
         declared_by_key = _index_by_key(list_or_empty(declared), ("Key",)) or {}
-        uncaptured = {
+        # The template supplies the attributes that the baseline lacks. If both have one, the baseline wins.
+        from_template = {
             key: mark_unknown_values(item) for key, item in declared_by_key.items() if key in live_by_key
         }
-        for key, item in (uncaptured | expected_by_key).items():
+        for key, item in (from_template | expected_by_key).items():
             if key not in live_by_key:
                 if key in declared_by_key:
                     return False

@@ -71,6 +71,7 @@ def _restore_map(declared: Mapping[str, Any], live: Mapping[str, Any]) -> dict[s
 
 
 def _restore_string(declared: str, live: Any) -> str:
+    """Restore a string as plain text, else as Base64 text, else as a JSON document."""
     for text in _iter_texts(live):
         if declared in list_lossy_forms(text):
             return text

@@ -1,4 +1,8 @@
-"""Rules that apply to an object, tag map or policy as a whole, before its fields are compared."""
+"""Rules that apply to an object, tag map or policy as a whole, before its fields are compared.
+
+`prop.rules.successors` maps a field's path to a function that returns the fields that replace it. It serves
+fields that only the API has, and deprecated fields that only templates have.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,10 @@ from driftwarden.resources.schema import was_path_known
 
 
 def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Replace fields that only the service API has with their template equivalents."""
+    """Replace fields that only the service API has with their template equivalents.
+
+    For example, S3 nests a lifecycle rule's conditions: `{Filter: {Prefix: logs}}` becomes `{Prefix: logs}`.
+    """
     for key in value.keys() - prop.shape.properties.keys():
         convert = prop.rules.successors.get((*prop.schema_path, key))
         if convert and isinstance(value[key], Mapping):
@@ -25,7 +32,11 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
 
 
 def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actual: Properties) -> Properties:
-    """Replace deprecated template fields with the fields that the service returns instead."""
+    """Replace deprecated template fields with the fields that the service returns instead.
+
+    For example, `{Transition: x}` in a lifecycle rule becomes `{Transitions: [x]}`. A field stays if AWS
+    still returns it. If the template also declares the replacement, the declared one wins.
+    """
     deprecated = set()
     replacements: dict[str, Any] = {}
     for key, value in expected.items():
@@ -40,12 +51,17 @@ def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actua
 
 
 def is_new_field(prop: PropertyContext, name: str, schema_date: date) -> bool:
-    """Return whether a field of the object `prop` was unknown to the bundled schemas of a date."""
+    """Return whether AWS may have introduced a field of the object `prop` after `schema_date`.
+
+    A field is new if the schemas of that date lacked it. There are two exceptions: a key of a map or
+    document, which the user chooses, and a field outside the schema that our own rules for the type describe.
+    """
     path = (*prop.schema_path, prop.get_schema_name(name))
-    has_fields = bool(prop.shape.properties) and not (prop.is_free_form or prop.aws_adds_no_keys)
-    if not has_fields or was_path_known(prop.rules.schema.name, path, schema_date):
+    has_fixed_fields = bool(prop.shape.properties) and not (prop.is_free_form or prop.aws_adds_no_keys)
+    if not has_fixed_fields or was_path_known(prop.rules.schema.name, path, schema_date):
         return False
-    return path[-1] in prop.shape.properties or path not in prop.rules.declarations
+    is_known_api_field = path[-1] not in prop.shape.properties and path in prop.rules.declarations
+    return not is_known_api_field
 
 
 def selects_other_variant(expected: Mapping[str, Any], actual: Mapping[str, Any]) -> bool:
@@ -59,8 +75,12 @@ def selects_other_variant(expected: Mapping[str, Any], actual: Mapping[str, Any]
 
 
 def are_both_disabled(prop: PropertyContext, expected: Mapping[str, Any], actual: Mapping[str, Any]) -> bool:
-    """Return whether both objects are disabled. AWS then returns their other fields inconsistently."""
+    """Return whether both objects are disabled. AWS then returns their other fields inconsistently.
+
+    This applies only if the expected object has no nested objects or lists.
+    """
     is_flat = not any(isinstance(value, Mapping | list) for value in expected.values())
+    # The flag can be named after its object: `SSESpecification` has `SSEEnabled`.
     own_flag = prop.name.removesuffix("Specification") + "Enabled"
     return is_flat and all(
         has_enabled_false(side) or side.get(own_flag) is False for side in (expected, actual)
@@ -68,15 +88,15 @@ def are_both_disabled(prop: PropertyContext, expected: Mapping[str, Any], actual
 
 
 def diff_tags_or_policies(
-    values: ValueComparator, prop: PropertyContext, expected: Properties, actual: Properties
+    comparator: ValueComparator, prop: PropertyContext, expected: Properties, actual: Properties
 ) -> Iterator[Difference] | None:
     """Return the differing entries of two tag maps or two policies. Return None for other objects."""
     sides = (expected, actual)
-    if values.are_tags(prop, expected, actual):
-        tags = values.get_user_tags(prop, {**expected, **actual}) or ()
+    if comparator.are_tags(prop, expected, actual):
+        tags = comparator.get_user_tags(prop, {**expected, **actual}) or ()
         return _diff_entries(prop, tags, sides, canonical=sides)
 
-    policies = values.normalize_policies(expected, actual)
+    policies = comparator.normalize_policies(expected, actual)
     if policies is None:
         return None
     expected_policy, live_policy = policies
@@ -86,12 +106,17 @@ def diff_tags_or_policies(
 def _diff_entries(
     prop: PropertyContext, keys: Iterable[str], sides: Iterable[Properties], canonical: Iterable[Properties]
 ) -> Iterator[Difference]:
-    """Yield the entries of two tag maps or policies, expected and live, whose canonical forms differ."""
+    """Yield the entries whose canonical forms differ, with their original values from `sides`.
+
+    `sides` and `canonical` are both pairs of (expected, live).
+    """
     for key in keys:
         path = (*prop.path, key)
-        values = [side.get(key, ABSENT) for side in canonical]
-        if is_canonically_equal(*values):
-            record_decision(path, values, Verdict.EXPLAINED, "The canonical forms of both values are equal.")
+        canonical_pair = [side.get(key, ABSENT) for side in canonical]
+        if is_canonically_equal(*canonical_pair):
+            record_decision(
+                path, canonical_pair, Verdict.EXPLAINED, "The canonical forms of both values are equal."
+            )
         else:
             expected, live = (side.get(key, ABSENT) for side in sides)
             yield Difference(path=path, expected=expected, live=live)

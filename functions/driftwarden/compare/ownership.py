@@ -55,7 +55,7 @@ def apply_ownership(
 
     changes = [change for change in result.changes if not _find_setting_owners(differ, change, live)]
     undeclared = [change for change in result.undeclared if not _find_setting_owners(differ, change, live)]
-    undeclared = [change for change in undeclared if not _list_policy_owners(differ, change.live)]
+    undeclared = [change for change in undeclared if not _list_stacks_with_same_policy(differ, change.live)]
     return replace(
         result,
         changes=tuple(_set_is_foreign(differ, change, own_live, undeclared=False) for change in changes),
@@ -100,11 +100,15 @@ def describe_owners(differ: ResourceDiffer, difference: Difference, live: Proper
     owners = []
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.list_owners(only_this_value)
-    return _format_stacks(owners or _list_policy_owners(differ, difference.live))
+    return _format_stacks(owners or _list_stacks_with_same_policy(differ, difference.live))
 
 
 def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Difference:
-    """Narrow the ownership of a list to one differing element, and mask another stack's secrets."""
+    """Narrow the ownership of a list to one differing element, and mask another stack's secrets.
+
+    `difference.parent` is the whole list's difference, whose ownership the element has inherited. For
+    example, of two added rules only one may belong to a stack that is still deploying.
+    """
     if difference.parent:
         for shared in list_shared_properties(differ, [difference.path]):
             if owners := shared.find_policy_resources(difference.live):
@@ -132,10 +136,14 @@ def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bo
 def _set_is_foreign(
     differ: ResourceDiffer, change: Difference, live: Properties, *, undeclared: bool
 ) -> Difference:
-    """Return a remaining difference with the answer to whether another stack may still declare it."""
+    """Return a remaining difference with the answer to whether another stack may still declare it.
+
+    The three branches are the three kinds of value: a resource policy, an account-wide setting, and a shared
+    list.
+    """
     context = differ.context
     if undeclared and is_policy(try_parse_json(change.live)):
-        if owners := _list_deployed_owners(differ, change.live):
+        if owners := _list_foreign_policy_resources(differ, change.live):
             answer = combine_any(check_policy(other, change.live, context) for other in owners)
             return replace(change, is_foreign=answer, owner_stack=_format_stacks(o.stack for o in owners))
         answer = check_candidates(context, _list_policy_types(differ), partial(_may_attach_policy, differ))
@@ -166,6 +174,7 @@ def _find_setting_owners(differ: ResourceDiffer, change: Difference, live: Prope
 
 
 def _may_declare_setting(differ: ResourceDiffer, name: str, live: Properties, other: ResourceState) -> bool:
+    """Match another resource that declares the live setting, or whose value is secret or unresolved."""
     if not isinstance(other, ForeignResource) and other.logical_id == differ.record.logical_id:
         return False
     is_set = not is_deeply_empty(live.get(name))
@@ -195,19 +204,21 @@ def _find_policy_resources(differ: ResourceDiffer, value: Any) -> list[ResourceS
 
 
 def _may_attach_policy(differ: ResourceDiffer, other: ResourceState) -> bool:
+    """Match a policy resource that could not be located, or an undeployed one that may target this one."""
     if other.is_deployed.is_yes:
         return bool(other.id_error)
     targets = [value for value in other.properties.values() if not is_policy(try_parse_json(value))]
     return is_hidden(targets) or has_policy_resource(differ.record, differ.context.isolate(other))
 
 
-def _list_deployed_owners(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:
+def _list_foreign_policy_resources(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:
+    """Return other stacks' deployed resources that attach a policy here, whatever its statements."""
     others = _find_policy_resources(differ, value)
     return [other for other in others if isinstance(other, ForeignResource) and other.is_deployed.is_yes]
 
 
-def _list_policy_owners(differ: ResourceDiffer, value: Any) -> list[StackRef]:
-    owners = _list_deployed_owners(differ, value)
+def _list_stacks_with_same_policy(differ: ResourceDiffer, value: Any) -> list[StackRef]:
+    owners = _list_foreign_policy_resources(differ, value)
     return [other.stack for other in owners if check_policy(other, value, differ.context).is_yes]
 
 

@@ -2,6 +2,10 @@
 
 Start at a type's root, and descend as the value does. For example, the rules for the name of an inline policy
 are `get_root_context("AWS::IAM::Role").get_child("Policies").element.get_child("PolicyName")`.
+
+Rules come from the *declaration* (our own facts about the type), the registry schema (`shape`), and the
+property's name (`name_rules`). *Defined children* are child resources that are compared as a property of
+their parent.
 """
 
 from __future__ import annotations

@@ -42,10 +42,13 @@ _PLACEHOLDER: Final = re.compile(r"\{\{|\*\*\*|PHYSICAL:RESOURCEID:")
 def apply_sdk_calls(
     record: ResourceState, baseline: Properties, live: Properties, context: ComparisonContext
 ) -> Properties:
-    """Return the baseline with the live values that a call on this resource sets.
+    """Return the baseline (the expected properties) with the values that calls on this resource set.
 
-    A parameter is tied to a property by the type's declared writes, or else by name. A name does not prove
-    that the call sets the property, so its value is expected in place of another only if it is a policy.
+    A parameter is tied to a property if a revert would use the same operation, or if their names match.
+    1. If the live value is what the call sent, it becomes expected, and no later call replaces it.
+    2. Otherwise the tie may be wrong, so the baseline stays. The exception is a policy that the template
+       omits: the sent policy becomes expected, so that edits to it are reported.
+    3. Live elements that a call added to a list become expected.
     """
     calls = [call for call in list_sdk_calls(context) if updates_resource(call, record, context.region)]
     if not calls:
@@ -97,7 +100,7 @@ def _add_elements(
         if any(differ.matches_template(prop, value, item) for value in sent)
         and not any(differ.matches_template(prop, value, item) for value in expected)
     ]
-    # The other elements of an undeclared list may be defaults.
+    # The other elements of an undeclared list may be defaults, which a partial list would turn into drift.
     if added and (name in baseline or added == actual):
         return {**baseline, name: expected + added}
     return baseline
@@ -118,6 +121,7 @@ def updates_resource(call: SdkCall, record: ResourceState, region: str) -> bool:
 
     values = (item for value in call.request.values() for item in list_or_empty(value) or [value])
     targets = {parse_resource_name(item) for item in values if isinstance(item, str)}
+    # The request must name every part of a composite id, such as `api|stage`.
     return targets.issuperset(map(parse_resource_name, record.physical_id.split("|")))
 
 
@@ -179,6 +183,7 @@ def _convert(prop: Prop, sent: Any, request: Mapping[str, Any]) -> list[Any]:
 def _map_by_name(call: SdkCall, root: PropertyContext) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yield (path, possible value) for each parameter that has the name of a top-level property."""
     names = {name.lower(): name for name in root.shape.properties}
+    # Calls such as SNS `SetTopicAttributes` pass the property's name as a value.
     attribute = str(call.request.get("AttributeName")), call.request.get("AttributeValue")
     for field, value in (*_iter_fields(call.request), attribute):
         if field.lower() in names and not _READ_OR_REMOVAL.match(call.operation):
@@ -198,12 +203,14 @@ def _produces(differ: ResourceDiffer, prop: PropertyContext, value: Any, actual:
     if value is ABSENT or actual is ABSENT:
         return is_deeply_empty(value) and is_deeply_empty(actual)
     if (tags := differ.values.get_user_tags(prop, value)) is not None:
+        # A call adds its tags to the existing ones.
         expected = differ.values.get_user_tags(prop, get_value(differ.baseline, prop.path)) or {}
         return differ.values.get_user_tags(prop, actual) == {**expected, **tags}
     if isinstance(value, Mapping) and value.keys() == {"Value"}:
         value = value["Value"]  # EC2 wraps attribute values.
     if is_deeply_empty(value) != is_deeply_empty(actual) or not differ.matches_template(prop, value, actual):
         return False
+    # The sent fields match. Also require that nobody added a field beside them.
     template, live = (replace_value({}, prop.path, side) for side in (value, actual))
     record = replace(differ.record, properties=template, observed=None)
     return not any(find_undeclared(ResourceDiffer.from_record(record, template, differ.context), live))

@@ -111,6 +111,7 @@ class _Splitter:
         self._whole = whole
 
     def split(self) -> Iterator[Difference]:
+        """Yield the difference of each element. If there are none, the caller reports the whole value."""
         whole = self._whole
         if whole.expected is ABSENT:
             entries = _index_map(self._prop, whole.live)
@@ -120,7 +121,7 @@ class _Splitter:
                 return
 
         expected, live = (index_elements(self._prop, side) for side in (whole.expected, whole.live))
-        if expected is None or live is None or not self._drop_equivalent(expected, live):
+        if expected is None or live is None or not self._try_drop_equivalent(expected, live):
             return
         extra = [item for key, item in live.items() if key not in expected]
         unowned = self._differ.remove_sibling_values(self._prop, [], extra)
@@ -140,8 +141,11 @@ class _Splitter:
                     is_foreign=is_foreign,
                 )
 
-    def _drop_equivalent(self, expected: dict[str, Any], live: dict[str, Any]) -> bool:
-        """Remove equivalent elements whose keys differ, such as a name and an ARN. False if ambiguous."""
+    def _try_drop_equivalent(self, expected: dict[str, Any], live: dict[str, Any]) -> bool:
+        """Remove, in place, equivalent elements whose keys differ, such as a name and an ARN.
+
+        Returns False if an element with a masked key does not match exactly one live element.
+        """
         if not (isinstance(self._whole.expected, list) and isinstance(self._whole.live, list)):
             return True
 
@@ -167,6 +171,7 @@ class _Splitter:
         differ = self._differ
         prop = self._prop
         whole = self._whole
+        # The second test skips a tag whose key belongs to AWS, such as `aws:cloudformation:stack-id`.
         if before == after or differ.values.has_no_user_tags(prop, {key: ""}):
             return None
         if before is ABSENT:
@@ -180,7 +185,12 @@ class _Splitter:
         return None
 
     def _get_extra_kind(self, element: Any, unowned: list[Any]) -> Kind | None:
-        """Return the kind of an element that is only live. `unowned` are those that no sibling declares."""
+        """Return the kind of an element that is only live. `unowned` are those that no sibling declares.
+
+        None means that it is expected. A tag is always reported. AWS adds attributes itself, so one is
+        reported only if it differs from its declared or initial value. Any other element is reported unless
+        it is a default of an undeclared list, or another resource of the stack (a sibling) declares it.
+        """
         differ = self._differ
         prop = self._prop
         whole = self._whole

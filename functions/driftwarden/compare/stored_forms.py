@@ -41,7 +41,11 @@ def matches_normalized(
     *,
     observed: bool,
 ) -> bool:
-    """Return whether a live value is what `Prop.normalize` computes from the expected object `parent`."""
+    """Return whether a live value is what `Prop.normalize` computes from the expected object `parent`.
+
+    A missing value matches if the result is the default, unless the expected value was read from AWS
+    (`observed`), which shows that AWS returns it.
+    """
     if actual is ABSENT:
         return not observed and prop.is_default(normalize(parent))
     if type(actual) is str:

@@ -1,4 +1,8 @@
-"""Look up template values while comparing against an observed baseline."""
+"""Look up template values while comparing against an observed baseline.
+
+An observed baseline was read from AWS after a deploy, so it mixes declared values with AWS's defaults. The
+template tells them apart.
+"""
 
 from __future__ import annotations
 

@@ -31,6 +31,9 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
 
     A finding then keeps its path when a deploy turns it from drift into a template mismatch.
 
+    For example, a policy in JSON text becomes an object if it was captured as one. Implied values are
+    defaults that count as declared.
+
     Args:
         record: The resource's state.
         template: Template properties.
@@ -51,6 +54,7 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
         if isinstance(capture.get(name), Mapping):
             aligned[name] = try_parse_json(value)
 
+        # The conversions describe cdkd's own readers, so they do not apply to Cloud Control.
         if not spec or record.provisioned_by == "cc-api":
             continue
         convert = spec.to_capture_format.get(name)
@@ -116,15 +120,19 @@ def drop_uncaptured_fields(
             declared = dict(_iter_fields(prop, template[name]))
             captured = dict(_iter_fields(prop, capture[name]))
             read = dict(_iter_fields(prop, live.get(name)))
-            optional = {pattern for pattern, is_known in declared.items() if not is_known}
-            if captured.keys() < read.keys():
-                optional.update(read)
-            kept[name] = _drop_fields(prop, template[name], optional - captured.keys())
+            droppable = {pattern for pattern, is_known in declared.items() if not is_known}
+            reads_more_than_cdkd = captured.keys() < read.keys()
+            if reads_more_than_cdkd:
+                droppable.update(read)
+            kept[name] = _drop_fields(prop, template[name], droppable - captured.keys())
     return kept
 
 
 def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
     """Return the longest prefix of `path` at which the template's value can replace the captured one.
+
+    It ends where either side is not an object, or where a nested key is missing from both or differs in case.
+    For example, `Policy.Statement` becomes `Policy` if the template has JSON text there.
 
     Args:
         path: Property path of a difference.

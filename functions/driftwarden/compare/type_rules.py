@@ -18,9 +18,27 @@ from driftwarden.resources.spec.types import Prop
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TypeRules:
-    """The comparison rules of one resource type, indexed by schema path. See `Prop` for their meaning.
+    """The comparison rules of one resource type. A `str` key is the name of a top-level property.
 
-    `covered` is the result of `list_covered`, and `unread` that of `list_unread_paths`.
+    Attributes:
+        schema: The CloudFormation registry schema.
+        declarations: Our own rules for each property.
+        never_read_back: Paths that no read returns, such as passwords.
+        deploy_inputs: Paths that only control a deployment or address the resource.
+        covered: The properties that the reader can return. None if it returns a whole model.
+        unread: Paths that a schema refresh added, and that the service reader does not read.
+        supplemented: Properties that Cloud Control omits and an additional reader supplies.
+        alternates: Another name under which AWS may return a property.
+        successors: Converts a deprecated or API-only field to the fields that replace it.
+        service_written: Paths that the service changes at run time.
+        substitutions: For a document, the property that supplies its `${name}` variables.
+        owned_by: Finds the elements that other resources add, such as a group's ingress rules.
+        detachable: The `owned_by` lists to which only users and stacks add.
+        autoscaled_by: Finds the ranges within which auto scaling may change a number.
+        controlled_by: Updates an expected value with intended changes, such as those of a schedule.
+        defined_children: Child resources that are compared as a property of their parent.
+        service_readable: The properties that the service reader returns. Empty for Cloud Control.
+        uncaptured: Removable properties that cdkd never records after a deploy.
     """
 
     schema: TypeSchema

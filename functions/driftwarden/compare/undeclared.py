@@ -2,6 +2,10 @@
 
 AWS returns much that a template omits. A queue's default `VisibilityTimeout` of 30 is not reported, but a
 value of 600 is, and so is a `RedrivePolicy`, which AWS never sets.
+
+The baseline holds the expected properties. `differ.observed` is True if the expected values were read from
+AWS after a deploy (captured), and False if they come from the template. `prop.declaration` holds our own
+facts about a property, not its template value.
 """
 
 from __future__ import annotations
@@ -27,6 +31,8 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 
 _UNSET_RULE: Final = "The value is undeclared, and is what AWS returns when none is given."
+_OPTION_LISTS: Final = (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
+"""Lists to which AWS adds the options that a template omits, such as a load balancer's attributes."""
 
 
 def find_undeclared(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
@@ -70,7 +76,16 @@ class UndeclaredFinder:
     live: Mapping[str, Any]
 
     def find_at(self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any) -> Iterator[Difference]:
-        """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
+        """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it.
+
+        Empty and AWS-managed values are skipped, as are former or inherited defaults. The default then
+        decides:
+        - UNKNOWN (AWS chooses a value): only a value that is public or names another account is reported.
+        - ABSENT (no default is known): heuristics decide.
+        - Any other: a value that differs from it is reported.
+
+        An object that is not reported whole is searched field by field, unless AWS chooses it.
+        """
         if (
             is_deeply_empty(actual)
             or actual in prop.declaration.unconfigured_values
@@ -86,7 +101,7 @@ class UndeclaredFinder:
             added = is_external(actual, self.differ.record, self.differ.context.account_id)
         elif default is ABSENT:
             added = self._is_user_added(prop, actual)
-        elif prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES):
+        elif prop.declared_kind in _OPTION_LISTS:
             added = self.has_changed_option(prop, list_or_empty(actual))
         else:
             added = not self.differ.is_default(prop, default, actual)
@@ -138,6 +153,7 @@ class UndeclaredFinder:
         """Return whether a user must have set a value whose default is not known."""
         if self.differ.values.get_user_tags(prop, actual) or prop.declaration.never_defaulted:
             return True
+        # A create-only value cannot have been edited since the deploy.
         if prop.create_only and WILDCARD not in prop.schema_path and not prop.declaration.has_default:
             return False
         policy = try_parse_json(actual)
@@ -199,7 +215,7 @@ class UndeclaredFinder:
                 extra.append(element)
             elif all(has_additions(prop.element, item, element) for item in matching):
                 return True
-        tolerates_extra = prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
+        tolerates_extra = prop.declared_kind in _OPTION_LISTS
         if not (extra and tolerates_extra and self.differ.matches_template(prop, expected, actual)):
             return False
         if prop.declaration.never_defaulted:
@@ -209,9 +225,10 @@ class UndeclaredFinder:
     def has_changed_option(
         self, prop: PropertyContext, elements: list[Any], live: list[Any] | None = None
     ) -> bool:
-        """Return whether an element differs from the initial element that has the same first field.
+        """Return whether an option differs from the value that AWS gives it at creation.
 
-        `live` is the whole list, if `elements` are only a part of it.
+        The first field names an option, as in `{Key: idle_timeout.timeout_seconds, Value: 60}`. `live` is the
+        whole list, if `elements` are only a part of it.
         """
         is_default = trace_elements(self.differ.is_default, prop.path, [], live or elements)
         for initial in list_or_empty(prop.get_default(resource=self.live)):

@@ -52,11 +52,13 @@ def add_unsafe_values(
             if not isinstance(value, Mapping)
             or value != get_property(record.resource_type, (name,)).declaration.empty
         }
-        captured = [item.path for item in find_unsafe_values(record, configured, context)]
+        unsafe_captured_paths = [item.path for item in find_unsafe_values(record, configured, context)]
         differences = [
             item
             for item in differences
-            if not (is_within(item.path, captured) and _matches_template(record, item, live, context))
+            if not (
+                is_within(item.path, unsafe_captured_paths) and _matches_template(record, item, live, context)
+            )
         ]
     reported = [item.path for item in differences]
     unsafe = find_unsafe_values(record, live, context)
@@ -70,16 +72,16 @@ def find_unsafe_values(
 
     A value inside a list is reported as the whole list.
     """
-    declared = replace(record, observed=None)
+    template_record = replace(record, observed=None)
 
     def find(state: ResourceState, template: Properties) -> Iterator[Difference]:
         differ = ResourceDiffer.from_record(state, template, context)
         return _UnsafeValueFinder(differ, values).find(differ.root, template, values)
 
-    if not any(find(declared, record.properties)):
+    if not any(find(template_record, record.properties)):
         return []
-    # A custom resource of the stack may have set the value.
-    found = find(*apply_controllers(declared, mark_unknown_values(record.properties), values, context))
+    # A custom resource of the stack may have set the value, so search again with such values declared.
+    found = find(*apply_controllers(template_record, mark_unknown_values(record.properties), values, context))
     return [replace(item, kind=Kind.UNDECLARED) for item in found]
 
 
@@ -95,13 +97,19 @@ def _matches_template(
 
 @dataclass(frozen=True)
 class _UnsafeValueFinder:
+    """Walks a resource's live or captured properties (`values`) beside its template."""
+
     differ: ResourceDiffer
     values: Properties
 
     def find(
         self, prop: PropertyContext, declared: Any, value: Any, default: Any = ABSENT
     ) -> Iterator[Difference]:
-        """Yield the unsafe parts of `value` that `declared` omits. `default` is ABSENT if it is not known."""
+        """Yield the unsafe parts of `value` that `declared` omits.
+
+        `default` is ABSENT if it is not known, and UNKNOWN if AWS chooses the value. Values that AWS
+        chooses, that cannot be edited, or that are former or inherited defaults are never reported.
+        """
         if declared == value or default is UNKNOWN or prop.create_only or prop.read_only:
             return
         if prop.declaration.may_start_as(value, self.differ.record.properties):
@@ -155,6 +163,7 @@ class _UnsafeValueFinder:
     def _find_in_attributes(
         self, prop: PropertyContext, declared: Any, value: list[Any], default: Any
     ) -> Iterator[Difference]:
+        """Yield each unsafe, undeclared element of a list of `Key` and `Value` pairs."""
         declared_by_key = index_elements(prop, declared)
         if declared_by_key is None:
             return
@@ -174,7 +183,7 @@ class _UnsafeValueFinder:
             return False
         if declared is ABSENT:
             return True
-        # An element that matches no declared one is drift.
+        # An element that matches no declared one is already reported as drift, so it is skipped here.
         matching = [own for own in list_or_empty(declared) if self._matches(prop.element, own, item)]
         return bool(matching) and all(any(self.find(prop.element, own, item)) for own in matching)
 
@@ -182,11 +191,13 @@ class _UnsafeValueFinder:
         return self.differ.matches_template(prop, mark_unknown_values(declared), value)
 
     def _is_unsafe(self, prop: PropertyContext, path: tuple[str, ...], default: Any, value: Any) -> bool:
+        """Match a flag or keyword that a severity rule calls unsafe, unless it is a default or AWS's own."""
         if not isinstance(default, str | int):
             default = ABSENT
         if value == default:
             return False
 
+        # Zero can switch a feature off, as in a retention period of 0 days.
         is_flag = isinstance(value, bool) or (value == 0 and default is not ABSENT)
         is_keyword = isinstance(value, str) and _KEYWORD.fullmatch(value)
         if not (is_flag or is_keyword):

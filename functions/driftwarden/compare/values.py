@@ -1,4 +1,8 @@
-"""Decide whether two differently formatted values are equivalent, such as 5 and "5"."""
+"""Decide whether two differently formatted values are equivalent, such as 5 and "5".
+
+`observed` is True if the expected values were read from AWS after a deploy (captured), and False if they come
+from the template. AWS reformats template values, so more forms are equivalent for them.
+"""
 
 from __future__ import annotations
 
@@ -93,6 +97,8 @@ def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
     """Return whether the value is a false flag, a disabled object or enum, or the IPv4 default.
 
     Services start returning such values when they launch a feature, so older observed baselines lack them.
+
+    It does not apply to user-defined keys, or if the property is known to have another default.
     """
     if (
         prop.is_free_form
@@ -204,6 +210,7 @@ class ValueComparator:
     def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         """Return whether two scalars or tag sets are equivalent. Does not recurse into other containers."""
         if isinstance(expected, SecretText):
+            # Joining the characters gives the plaintext as an ordinary string.
             return self._is_same_secret(prop, "".join(expected), actual)
         if self._are_same_tags(prop, expected, actual):
             return True
@@ -256,7 +263,11 @@ class ValueComparator:
         return {key: tag for key, tag in tags.items() if not is_aws_managed_tag(key, self.record)}
 
     def normalize_policies(self, expected: Any, actual: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
-        """Return both values in canonical form, or None unless both are IAM policies."""
+        """Return both values in canonical form, or None unless both are IAM policies.
+
+        If they still differ, they are normalized again to allow for what services rewrite: principals, API
+        ARNs, an omitted `Resource`, and generated statement ids.
+        """
         if not (is_policy(expected) and is_policy(actual)):
             return None
         normalized = normalize_policy(expected), normalize_policy(actual)
@@ -339,6 +350,7 @@ class ValueComparator:
             return True
         if kind is ComparisonKind.SERVICE_ROLE:
             return ":role/aws-service-role/" in actual
+        # The template lets the service choose, as with `LATEST`, and AWS returns the choice.
         if kind is ComparisonKind.CHOSEN:
             return (
                 expected.upper() in name_rules.SERVICE_RESOLVED_VALUES

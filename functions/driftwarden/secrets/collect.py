@@ -2,6 +2,13 @@
 
 For example, a function's variable `DB_PASSWORD` has a plaintext value. Once the redactor knows that value, it
 also masks it in another resource's description, or in an error from AWS.
+
+Terms:
+- Recorded: in the stack's state, either from the template or *observed* (read from AWS after a deploy).
+- Credential: a value that is secret by its name or format.
+- `SecretMask`: a tree of the paths that are secret because the template has a reference or `***` there.
+- NoEcho: a secret template parameter. `no_echo_leaves` are the paths that use one, and `no_echo_patterns` are
+  the texts there, with a reference in place of each secret part.
 """
 
 from __future__ import annotations
@@ -98,6 +105,7 @@ def register_live_secrets(
     if record.no_echo_patterns:
         declared = set(iter_strings(record.properties))
         for value in _iter_no_echo_values(live, record, baseline.mask):
+            # A short NoEcho value is secret too, unless the template also has it in plaintext.
             if _is_redactable(value) or (len(value) < MIN_SECRET_LENGTH and value not in declared):
                 baseline.redactor.add_no_echo(value)
                 values.append(value)

@@ -59,7 +59,7 @@ def mask_declaration(record: ResourceState, name: str) -> Any:
     """Return a declared property, or ABSENT, without credentials that a digest exposes to guessing."""
     declared = record.properties.get(name, ABSENT)
     spec = get_declaration(record.resource_type)
-    # Sources, such as code, must show every change.
+    # Masking could hide a change to a property from which another derives, such as `Code`, so skip it.
     if spec and any(name in sources for sources in spec.derived_from.values()):
         return declared
     return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK)

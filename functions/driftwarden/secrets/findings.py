@@ -42,7 +42,10 @@ _NOT_A_CREDENTIAL: Final = re.compile(
 """Flags, keywords and parameter names, which are masked only because of the name of their field."""
 _UNRATED: Final = Severity(level=SeverityLevel.MEDIUM, reason="not rated", rule="")
 _CHILD_PATH: Final = ("Child",)
-"""Under a collection's own name, such as AccessKeys, every value would be taken for a credential."""
+"""A neutral path for masking an added child resource.
+
+Under a collection's own name, such as AccessKeys, every value would be taken for a credential.
+"""
 
 
 def build_finding(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> Finding:
@@ -162,7 +165,11 @@ def mask_value(
 
 
 def exposes_credential(difference: Difference, baseline: ResolvedBaseline, record: ResourceState) -> bool:
-    """Return whether redaction hides a word of the live value that the expected value does not have."""
+    """Return whether redaction hides a word of the live value that the expected value does not have.
+
+    Such a word is probably a credential that someone added in plaintext, as in a new `DB_PASSWORD` variable.
+    If the difference holds hashes, the values in `difference.unhashed` are checked instead.
+    """
     path = _get_masking_path(difference)
     if difference.unhashed and contains_unknown(difference.unhashed.expected):
         # Any value at a NoEcho path is a known secret, so only its name and form can show a credential.
@@ -192,6 +199,11 @@ def strip_fingerprints(value: Any) -> Any:
 
 
 def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: SecretMask | None) -> Any:
+    """Return an expected value with references, such as `{{resolve:...}}`, in place of its secrets.
+
+    The baseline has a display form of its own values. Any other value, such as a part of a list, is
+    converted.
+    """
     if baseline.mask is None or value is ABSENT:
         return value
     if get_nested_value(baseline.values, path) == value:
@@ -213,6 +225,8 @@ def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
 
 
 def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: ResourceState) -> Redacted:
+    """Mask credentials by their name and format, and then the known secrets."""
+
     def format_mask(credential: Any) -> str:
         return f"{MASK} (#{baseline.redactor.fingerprint(credential)})"
 

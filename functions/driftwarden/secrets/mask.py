@@ -97,7 +97,10 @@ def get_mask_at(mask: SecretMask | None, path: Path) -> SecretMask | None:
 
 
 def apply_mask(value: Any, mask: SecretMask | None, allowed_texts: frozenset[str] = frozenset()) -> Any:
-    """Return a copy with `***` at every secret path, except for the references in `allowed_texts`."""
+    """Return a copy with `***` at every secret path, except for the references in `allowed_texts`.
+
+    A value whose structure differs from the mask's becomes `***` as a whole, unless it is empty.
+    """
     if mask is None or value is ABSENT:
         return value
     if mask.secret:
@@ -162,6 +165,7 @@ def _intersect_safe_elements(first: SecretMask, second: SecretMask) -> tuple[Any
 def _mask_list(
     values: list[Any] | tuple[Any, ...], mask: SecretMask, allowed_texts: frozenset[str]
 ) -> list[Any]:
+    """Mask each element like the recorded one of its name, or else like all of them unless it is safe."""
     combined_mask = mask.merge_element_masks()
     indexed = index_by_identity(mask.elements)
 

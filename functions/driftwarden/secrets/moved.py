@@ -2,6 +2,9 @@
 
 For example, someone renames the secret variable `A` to `B`. The template does not mark `B` as secret. Because
 `A` is missing, every new or changed variable is masked.
+
+A `SecretMask` is a tree of secret paths. For a list, `elements` holds each expected element with its mask,
+and `safe_elements` are the expected values without a secret.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ def mask_moved_secrets(baseline: ResolvedBaseline, resource_type: str, live: Pro
 
 
 def _widen(prop: PropertyContext, mask: SecretMask, expected: Any, live: Any) -> SecretMask:
+    """Return the mask, extended to the changed entries of each map that has lost a secret entry."""
     expected = try_parse_json(expected)
     live = try_parse_json(live)
     if isinstance(live, list):
@@ -55,6 +59,7 @@ def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> Sec
 
     A new live element needs none, because it already gets the masks of all recorded elements.
     """
+    # Without an identifying field, `get("")` is None for all elements, so all count as having the same name.
     name_field, _ = index_by_identity(mask.elements) or ("", {})
     changed = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
     added: list[RecordedElement] = []
@@ -63,6 +68,7 @@ def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> Sec
             continue
         same_name = [item for item in changed if item.get(name_field) == element.value.get(name_field)]
         masks = [_widen(prop.element, element.mask, element.value, item) for item in same_name or changed]
+        # If a live element of this name needs no wider mask, the secret is still in place.
         if element.mask not in masks or not same_name:
             added.append(RecordedElement(element.value, merge_all_masks(masks)))
         if not same_name:

@@ -130,6 +130,8 @@ def _extract_between(literals: list[str], text: str) -> list[tuple[list[int], st
     """Return (token indexes, substring) for each gap between literals, or [] if the literals do not match.
 
     Adjacent tokens share one gap.
+
+    For example, the literals `["u:", "@h"]` and the text `u:pw@h` give `[([0], "pw")]`.
     """
     first, *middle, last = literals
     end = len(text) - len(last)

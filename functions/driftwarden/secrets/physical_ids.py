@@ -57,7 +57,11 @@ def _has_secret_name(record: ResourceState) -> bool:
 
 
 def is_name_path(record: ResourceState, path: Path) -> bool:
-    """Return whether the value at a property path may be a part of the resource's physical id."""
+    """Return whether the value at a property path may be a part of the resource's physical id.
+
+    Names and identifiers count, as does every create-only property if the id is composite (`a|b`). Without a
+    schema, any path may.
+    """
     schema = get_schema(record.resource_type)
     if schema is None:
         return True

@@ -111,6 +111,7 @@ def _find_in_map(value: Mapping[Any, Any], path: Path, depth: int) -> Iterator[P
             if kind:
                 yield Placeholder(path=(*path, key), name="", text=key, kind=kind)
 
+        # Name a pair's value after its key, so that `{Key: a, Value: x}` matches `{a: x}` in a response.
         if pair_name and str(key).lower().endswith("value"):
             field_name = pair_name
         else:
@@ -136,7 +137,8 @@ def _iter_new_placeholders(desired: Any, live: Any, path: Path, depth: int) -> I
         return
     if isinstance(desired, str):
         document = _parse_document(desired, depth, default=desired)
-        if _describe_placeholder(desired, 0) and not any(iter_placeholders(document)):
+        # Parsing drops the values of duplicate JSON keys, so a placeholder may be only in the raw text.
+        if _describe_placeholder(desired, depth=0) and not any(iter_placeholders(document)):
             yield from iter_placeholders(desired, path)
         desired = document
     if not isinstance(desired, Mapping | list | tuple):

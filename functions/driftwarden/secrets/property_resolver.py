@@ -2,6 +2,9 @@
 
 For example, `{{resolve:secretsmanager:db}}` becomes a `SecretText` to compare. The reference is kept for
 display, and the path gets a mask. A value that cannot be resolved becomes UNKNOWN.
+
+A *token* is one `{{resolve:...}}` in a text. A *substitution* is a `${name}` variable in a document.
+`UNKNOWN_PREFIX` marks a template expression that could not be evaluated.
 """
 
 from __future__ import annotations
@@ -86,6 +89,10 @@ class PropertyResolver:
             self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
 
     def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
+        """Record why a path cannot be compared, unless nobody can edit its value.
+
+        A path keeps its first reason, but one that the user can fix replaces it.
+        """
         if not is_editable(self._type, path):
             return
         self.problems[problem] = None
@@ -97,6 +104,7 @@ class PropertyResolver:
             self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
 
     def resolve(self, raw: Any, path: Path) -> ResolvedNode:
+        """Resolve a value recursively. A NoEcho parameter's value is not recorded, so it is UNKNOWN."""
         if (
             casefold_path(path) in self._casefolded_no_echo_paths
             and to_schema_path(self._type, path) in self._no_echo_paths
@@ -111,10 +119,15 @@ class PropertyResolver:
         return ResolvedNode(raw, raw)
 
     def _resolve_text(self, raw: str, path: Path) -> ResolvedNode:
+        """Resolve a string. One unresolvable part makes all of it UNKNOWN.
+
+        A JSON document is resolved value by value instead, unless it lacks a substitution. An unknown text is
+        masked only if it may hold a secret: a token or a missing substitution.
+        """
         if raw == MASK:
             return ResolvedNode(raw, raw, FULL_MASK)
         if self._check_missing_substitution(raw, path):
-            return self._mark_unknown(raw, path)
+            return self._mark_unknown_secret(raw, path)
 
         has_token = REFERENCE_PATTERN.search(raw) is not None
         is_unknown = UNKNOWN_PREFIX in raw
@@ -127,7 +140,7 @@ class PropertyResolver:
         if is_unknown:
             self._mark_unwritable(path)
             if has_token:
-                return self._mark_unknown(raw, path)
+                return self._mark_unknown_secret(raw, path)
             return ResolvedNode(UNKNOWN, raw)
         if has_token:
             return self._resolve_tokens(raw, path)
@@ -136,19 +149,20 @@ class PropertyResolver:
     def _resolve_tokens(self, raw: str, path: Path) -> ResolvedNode:
         text, secret = self._replace_tokens(raw, path)
         if text is None:
-            return self._mark_unknown(raw, path)
+            return self._mark_unknown_secret(raw, path)
         if not secret:
             return ResolvedNode(text, text)
         self.reference_texts.add(raw)
         self.originals[text] = raw
         return ResolvedNode(SecretText(text), raw, FULL_MASK)
 
-    def _mark_unknown(self, raw: str, path: Path) -> ResolvedNode:
+    def _mark_unknown_secret(self, raw: str, path: Path) -> ResolvedNode:
         self.reference_texts.add(raw)
         self._mark_unwritable(path)
         return ResolvedNode(UNKNOWN, raw, FULL_MASK)
 
     def _mark_unwritable(self, path: Path) -> None:
+        """Forbid the revert of a document with substitutions if `path` is in one."""
         if not path:
             return
         name = str(path[0])

@@ -1,4 +1,8 @@
-"""Resolve dynamic references to their current values."""
+"""Resolve dynamic references to their current values.
+
+A *token* is the text of a reference, such as `{{resolve:secretsmanager:db}}`. Its *source* is the secret or
+parameter to fetch. A token is *needed* unless it is used only where AWS returns nothing to compare it with.
+"""
 
 from __future__ import annotations
 
@@ -108,7 +112,7 @@ class LiveResolver:
         return resolutions
 
     def resolve_token(self, token: str, state: StackState, resolved_at: datetime | None = None) -> Resolution:
-        """Resolve a reference that the stack need not record. For `resolved_at`, see `ResourceState`."""
+        """Resolve any token. A value that changed after the deploy time `resolved_at` is unresolved."""
         if not REFERENCE_PATTERN.fullmatch(token):
             return UnresolvedReference(reason="its name is not valid")
         reference = parse_reference(token)

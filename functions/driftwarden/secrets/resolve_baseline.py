@@ -1,4 +1,9 @@
-"""Prepare a resource's baseline for comparison by resolving its dynamic references."""
+"""Prepare a resource's baseline for comparison by resolving its dynamic references.
+
+The baseline is `record.observed` (read from AWS after a deploy) if it exists, or else the template's
+`record.properties`. The result has it in plaintext to compare (`values`) and with references in place of
+secrets (`display_values`). Its `mask` is the tree of secret paths.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +61,8 @@ def resolve_baseline(
         state: The stack's state, which determines each reference's region.
         resolver: Fetches referenced values. The resource's secrets are added to its redactor.
         overrides: Values to use instead, by reference.
-        live: If given, a write-only value is resolved only if these properties have it. {} before the read.
+        live: Limits which write-only values are fetched. None fetches all, {} (before the read) fetches
+            none, and live properties fetch those that AWS returned.
 
     Returns:
         The baseline, containing plaintext secrets. An unresolvable reference does not raise: its value
@@ -82,12 +88,13 @@ def resolve_baseline(
     property_resolver = PropertyResolver(record, resolutions, baseline)
     needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded))
     property_resolver.add_unknown_values(needed_unknowns)
-    node = property_resolver.resolve(baseline.values, ())
-    template = node
-    mask = node.mask
-    display_values = node.display_value
+    resolved = property_resolver.resolve(baseline.values, ())
+    template = resolved
+    mask = resolved.mask
+    display_values = resolved.display_value
     if record.observed is not None:
-        # Observed properties may contain a referenced secret in plaintext, possibly under an alias.
+        # Observed properties may contain a referenced secret in plaintext, so the template's secret paths
+        # are masked too.
         substituted = substitute_documents(record, record.properties)
         template = PropertyResolver(record, resolutions, substituted).resolve(substituted.values, ())
         mask = merge_masks(template.mask, mask)
@@ -97,8 +104,8 @@ def resolve_baseline(
 
     # A whole property map is UNKNOWN if one of its keys is.
     values: Properties = {}
-    if isinstance(node.value, Mapping):
-        values = node.value
+    if isinstance(resolved.value, Mapping):
+        values = resolved.value
     template_values: Properties = {}
     known = prune(template.value, _is_known)
     if isinstance(known, Mapping):

@@ -56,6 +56,7 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
             values[name] = _parse_if_json(substituted)
         else:
             values[name] = apply_substitutions(document, known)
+        # Observed properties were read from AWS, so their variables are already replaced.
         if missing is not None and properties is not record.observed:
             missing_variables[name] = missing
     if not values:

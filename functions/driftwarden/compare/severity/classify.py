@@ -1,4 +1,9 @@
-"""Apply the built-in severity rules to changes, deletions and resources that were not compared."""
+"""Apply the built-in severity rules to changes, deletions and resources that were not compared.
+
+Policies, traffic rules and event selectors are rated by the access that they change. Any other change is
+split into *leaves* (single values), each rated by the rules for its path, or else by its name. The worst
+rating wins. It has the lowest `rank`.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +99,7 @@ class StackClassifier:
     ) -> Severity:
         """Return the built-in severity, given the resource's expected properties and other differences."""
         if difference.path == ("SqsManagedSseEnabled",):
-            # SQS turns its own encryption off when a queue gets a KMS key.
+            # SQS turns its own encryption off when a queue gets a KMS key, so rate the new key instead.
             keys = (item for item in others if item.path == ("KmsMasterKeyId",) and not is_unset(item.live))
             difference = next(keys, difference)
         if difference.kind is Kind.DELETED:
@@ -137,6 +142,7 @@ def classify_change(
         declared: The resource's baseline, needed for standalone traffic rules and session policies.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
     """
+    # A child resource that is compared as a property is rated by the rules of its own type.
     if len(change.path) > 1:
         # The path of a child is its collection, its name, and then the child's own property.
         children = get_type_rules(resource_type).defined_children.get(str(change.path[0]))
@@ -266,13 +272,13 @@ def classify_access_change(
     if is_selector_list and resource_type.startswith("AWS::CloudTrail::"):
         return classify_selectors(change.expected, change.live)
 
-    stricter = None
+    type_specific = None
     if (resource_type, name) == ("AWS::Organizations::Policy", "TargetIds"):
-        stricter = classify_targets(change, declared)
+        type_specific = classify_targets(change, declared)
     elif name:
-        stricter = classify_first_policy(resource_type, change, declared)
-    if stricter:
-        return stricter
+        type_specific = classify_first_policy(resource_type, change, declared)
+    if type_specific:
+        return type_specific
 
     if name in ("ManagedPolicies", "ManagedPolicyArns"):
         return classify_managed_policies(resource_type, change)

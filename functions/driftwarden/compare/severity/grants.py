@@ -1,4 +1,8 @@
-"""Classify IAM policy changes by the access that they add or remove."""
+"""Classify IAM policy changes by the access that they add or remove.
+
+`recorded` holds the expected statements. `find_uncovered(a, b)` returns what `a` applies to and `b` does not,
+so `added` is the access that only the live policy allows.
+"""
 
 from __future__ import annotations
 
@@ -144,6 +148,7 @@ def classify_policies(resource_type: str, path: Path, before: Any, after: Any) -
     recorded = extract_statements(before)
     live = extract_statements(after)
     if not recorded and not live:
+        # A masked policy may have had a Deny, so its removal is rated as if it did.
         is_secret_policy = before == "***" and path and _POLICY_PROPERTY.fullmatch(str(path[-1]))
         if is_secret_policy and is_unset(after):
             return [_REMOVED_DENY]
@@ -172,6 +177,7 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
     """Classify the differences between two lists of managed policy ARNs."""
     recorded = _to_string_set(change.expected)
     live = _to_string_set(change.live)
+    # A change can be one element. Its `parent` has the whole list, which shows what the policy replaced.
     detached = recorded - _to_string_set((change.parent or change).live)
     severities = []
     for arn in live - recorded:

@@ -2,6 +2,9 @@
 
 Rules cannot list the security settings of every resource type, but AWS names them with a small vocabulary.
 The words are taken from the property names in the CloudFormation registry.
+
+A `leaf` is the change of one innermost value, from `before` (expected) to `after` (live). Its path has `*`
+for list positions.
 """
 
 from __future__ import annotations
@@ -141,7 +144,11 @@ _SECURITY_CONTROL: Final = build_severity("G-CONTROL", SeverityLevel.HIGH, "a se
 
 
 def infer_severity(leaf: LeafChange, resource_type: str) -> Severity | None:
-    """Return a severity if the names or values suggest a security setting, or else None."""
+    """Return a severity if the names or values suggest a security setting, or else None.
+
+    For example, `StorageEncrypted` from true to false weakens a protection. If several checks match, the
+    worst severity (the lowest rank) wins.
+    """
     if nearly_ends_retention(leaf):
         return SHORTER_RETENTION
     names = _Names.from_path(leaf.path)

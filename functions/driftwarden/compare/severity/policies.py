@@ -60,25 +60,29 @@ def is_allow(statement: Statement) -> bool:
 
 
 def find_uncovered(candidates: Iterable[Statement], others: Iterable[Statement]) -> list[Statement]:
-    """Return the candidates, each reduced to the actions and resources that `others` do not cover."""
+    """Return the candidates, each reduced to the actions and resources that `others` do not cover.
+
+    For example, if a candidate allows Get and Put on a bucket and another statement allows Get on it, the
+    result allows only Put. Each pair of a resource and an action is checked alone.
+    """
     others = list(others)
     uncovered: list[Statement] = []
     for statement in candidates:
-        similar = [other for other in others if _covers_requests(other, statement)]
+        same_callers = [other for other in others if _covers_requests(other, statement)]
         parts = [statement]
-        if similar:
+        if same_callers:
             parts = _split(statement, "Resource")
 
         for part in parts:
-            wider = [other for other in similar if _covers_element(other, part, "Resource")]
-            rest = [
+            same_resource = [other for other in same_callers if _covers_element(other, part, "Resource")]
+            uncovered_parts = [
                 item
                 for item in _split(part, "Action")
-                if not any(_covers_element(other, item, "Action") for other in wider)
+                if not any(_covers_element(other, item, "Action") for other in same_resource)
             ]
-            if not rest:
+            if not uncovered_parts:
                 continue
-            if actions := [action for item in rest for action in get_actions(item)]:
+            if actions := [action for item in uncovered_parts for action in get_actions(item)]:
                 uncovered.append({**part, "Action": actions})
             else:
                 uncovered.append(part)
@@ -200,6 +204,7 @@ def _covers_requests(wide: Statement, narrow: Statement) -> bool:
 
 
 def _covers_element(wide: Statement, narrow: Statement, element: str) -> bool:
+    """Compare the `Action` or `Resource` of two statements, or its `Not` form. False when uncertain."""
     negated = f"Not{element}"
     if negated in narrow:
         excludes_more = negated in wide and _includes(narrow[negated], wide[negated])

@@ -1,4 +1,8 @@
-"""Rate a quantity that goes to zero or moves very far, in any resource type."""
+"""Rate a quantity that goes to zero or moves very far, in any resource type.
+
+A `leaf` is the change of one innermost value, from `before` (expected) to `after` (live). Its path has `*`
+for list positions.
+"""
 
 from __future__ import annotations
 

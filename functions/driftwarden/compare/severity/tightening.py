@@ -1,6 +1,9 @@
 """Recognize a change that only makes a setting stricter, such as turning on a log or encryption.
 
 Such a change is still drift, but is at most medium. If the direction is uncertain, it is not stricter.
+
+A `leaf` is the change of one innermost value, from `before` (expected) to `after` (live). Its path has `*`
+for list positions. `added_at` is the path of the new field or element that contains it, if any.
 """
 
 from __future__ import annotations
@@ -88,6 +91,8 @@ _CREDENTIAL_LINE: Final = re.compile(
     r"""(?im)^ *(?:export )?\w*(?:password|secret|token|(?:api|access)_?key) *[=:] *["']?[^\s$`;(]{8,}$\n?"""
 )
 """A line that only assigns a literal to a credential's variable: `export DB_PASSWORD=abcd1234`."""
+_GENERAL_RULE: Final = "G5"
+"""The rule id of a change that no specific rule covers."""
 _UNRANKED_RULES: Final = ("B-ENGINE", "B-SCHED", "E-KMS-OFF")
 """Their opposite, such as enabling a key or a trigger, is neither unsafe nor stricter."""
 _SECRET_ARN: Final = re.compile(r"arn:[\w-]+:(?:secretsmanager:|ssm:[^/]+:parameter/)")
@@ -105,7 +110,14 @@ _VERBS: Final = (
 
 
 def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None:
-    """Return low if a built-in rule matches the opposite change, medium if only the names say so, or None."""
+    """Return the severity of a stricter change, or None if it is not known to be stricter.
+
+    The first case that applies decides:
+    1. A masked value, or a change that a rule calls unsafe: None.
+    2. A new reference to a stored secret, or a credential removed from code: medium.
+    3. A rule calls the opposite change unsafe: low, except for `_UNRANKED_RULES`.
+    4. Only the names or the text suggest that it is stricter: medium.
+    """
     before = leaf.before
     after = leaf.after
     rules = get_rules_for_path(resource_type, leaf.path)
@@ -114,9 +126,9 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     if is_masked(before) or is_masked(after) or is_unsafe:
         return None
     if _refers_to_secret(leaf):
-        return build_severity("G5", SeverityLevel.MEDIUM, "a variable refers to a secret")
+        return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a variable refers to a secret")
     if _only_removes_credentials(leaf):
-        return build_severity("G5", SeverityLevel.MEDIUM, "a credential was removed from code")
+        return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a credential was removed from code")
     path = leaf.added_at or leaf.path
     known = _get_schema_prefix(resource_type, path)
     description = _describe_change(leaf, path, known)
@@ -128,11 +140,12 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
                 return build_severity(rule.id, SeverityLevel.MEDIUM, description)
             return build_severity(rule.id, SeverityLevel.LOW, reason)
 
+    # Users choose map keys and names, so their words cannot overrule a rule that matches the change.
     is_free_text = known != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf)
     if _is_safer_text(leaf) or (not is_weaker and _is_stricter(leaf, resource_type)):
-        return build_severity("G5", SeverityLevel.MEDIUM, reason)
+        return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, reason)
     return None
 
 
@@ -151,7 +164,12 @@ def _describe_change(leaf: LeafChange, path: Path, known: Path) -> str:
 
 
 def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
-    """Return whether the words in a path show that a change is stricter."""
+    """Return whether the words in a path show that a change is stricter.
+
+    Exemptions come first, because they reverse the direction: only removing one is stricter. Then come the
+    known forms, such as an added rule, a revoked grant or a narrower address range. Any other change is
+    stricter if its reverse would weaken the resource.
+    """
     names = to_snake_case(map(str, leaf.path))
     reverse = LeafChange(leaf.path, leaf.after, leaf.before)
     is_control = matches_types(resource_type, _CONTROL_TYPES)

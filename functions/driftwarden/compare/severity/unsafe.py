@@ -1,4 +1,8 @@
-"""Decide whether the severity rules call a value unsafe in itself, without a recorded value."""
+"""Decide whether the severity rules call a value unsafe in itself, without a recorded value.
+
+For example, `PubliclyAccessible: true` is unsafe. `rule.when(before, after)` tests a change, and is
+*directed* if the opposite change is stricter.
+"""
 
 from __future__ import annotations
 
@@ -33,5 +37,6 @@ def is_unsafe_value(resource_type: str, path: Path, default: Any, value: str | i
         is_specific = not (rule.when(value, default) or rule.when(ABSENT, _ANY_VALUE))
         if is_specific and rule.level.is_at_least(SeverityLevel.HIGH):
             return True
+    # Guess from the property's name only if no rule knows this change in either direction.
     is_rated = any(rule.when(default, value) or rule.when(value, default) for rule in rules)
     return not is_rated and infer_unsafe_value(LeafChange(path, default, value))

@@ -51,6 +51,7 @@ def _find_captured_elements(
         kept = []
         for recorded, item in zip(get_value(record.baseline, path), captured, strict=False):
             is_owned = item not in unowned
+            # Compare the resolved item, but keep its recorded form, which has its references.
             if is_owned or any(differ.matches_template(prop.element, default, item) for default in defaults):
                 kept.append(recorded)
         if len(kept) < len(captured):

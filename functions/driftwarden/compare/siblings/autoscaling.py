@@ -14,7 +14,7 @@ from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup
 
 
 def is_in_scaling_range(
-    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, actual: Any, element: Any
+    record: ResourceState, context: ComparisonContext, schema_path: SchemaPath, actual: Any, element: Any
 ) -> bool:
     """Return whether a live number is within the range of a scaling resource in any stack.
 
@@ -26,7 +26,7 @@ def is_in_scaling_range(
     # The resource's own stack comes first, so that the others are read only if needed.
     stacks: tuple[SiblingLookup, ...] = (context, ChainedLookup(context, context.other_stacks))
     for stack in stacks:
-        for low, high in _find_ranges(record, stack, pattern, element):
+        for low, high in _find_ranges(record, stack, schema_path, element):
             minimum = parse_number(low)
             maximum = parse_number(high)
             if minimum is not None and maximum is not None and minimum <= value <= maximum:
@@ -37,30 +37,31 @@ def is_in_scaling_range(
 def get_autoscaled_paths(record: ResourceState, context: ComparisonContext) -> tuple[SchemaPath, ...]:
     """Return the paths of the resource's properties that a scaling resource in the stack controls."""
     return tuple(
-        pattern
-        for pattern, get_ranges in get_type_rules(record.resource_type).autoscaled_by.items()
+        schema_path
+        for schema_path, get_ranges in get_type_rules(record.resource_type).autoscaled_by.items()
         if next(get_ranges(record, context), None) is not None
     )
 
 
 def is_element_scaled(
-    record: ResourceState, context: ComparisonContext, pattern: SchemaPath, element: Any
+    record: ResourceState, context: ComparisonContext, schema_path: SchemaPath, element: Any
 ) -> bool:
     """Return whether auto scaling controls a number in one list element, such as an index's capacity.
 
     Args:
         record: The resource's state.
         context: Supplies the scaling resources.
-        pattern: Schema path of the number, with `*` for the list index.
+        schema_path: Schema path of the number, with `*` for the list index.
         element: The list element that contains the number.
     """
-    return any(_find_ranges(record, context, pattern, element))
+    return any(_find_ranges(record, context, schema_path, element))
 
 
 def _find_ranges(
-    record: ResourceState, context: SiblingLookup, pattern: SchemaPath, element: Any
+    record: ResourceState, context: SiblingLookup, schema_path: SchemaPath, element: Any
 ) -> Iterator[tuple[Any, Any]]:
-    get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(pattern)
+    """Yield each (minimum, maximum). A range with selectors applies only to the elements they match."""
+    get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(schema_path)
     if get_ranges is None:
         return
     for low, high, *selectors in get_ranges(record, context):

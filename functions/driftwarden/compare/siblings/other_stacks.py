@@ -1,6 +1,10 @@
 """Recognize the parts of a resource that other stacks declare, such as an ingress rule or inline policy.
 
-The `owned_by` finders that recognize a stack's own siblings are applied to each of the other stacks.
+Terms:
+- Finder: a function in `rules.owned_by`. Given a resource and a stack, it yields *declarations*: the values,
+  or predicates for values, that the stack adds to one property.
+- Hidden: secret or unresolved.
+- Own, foreign: of the scanned stack, of another stack.
 """
 
 from __future__ import annotations
@@ -103,7 +107,7 @@ class SharedProperty:
 
         # A search of an empty stack shows which types the finder needs, and what it yields without them.
         recorder = _TypeRecorder()
-        self._unconditional_count = len(self._find_declarations(recorder))
+        self._count_in_empty_stack = len(self._find_declarations(recorder))
         self.owner_types = recorder.requested
 
     @cached_property
@@ -116,7 +120,7 @@ class SharedProperty:
             siblings = {record.logical_id: record for record in records}
             stack = replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
             declarations = self._find_declarations(stack)
-            if len(declarations) <= self._unconditional_count:
+            if len(declarations) <= self._count_in_empty_stack:
                 continue
             if _has_uncertain(declarations):
                 stack = self._drop_uncertain(stack)
@@ -136,7 +140,9 @@ class SharedProperty:
         """Return the other stacks that declare a part of the live value."""
         value = self._get(live)
         return [
-            ref for ref, stack in self._stacks.items() if self._strip(value, self._declared, [stack]) != value
+            ref
+            for ref, stack in self._stacks.items()
+            if self._remove_declared(value, self._declared, [stack]) != value
         ]
 
     def exclude(self, baseline: Properties, live: Properties) -> tuple[Properties, Properties]:
@@ -145,8 +151,11 @@ class SharedProperty:
         actual = self._get(live)
         stacks = self._stacks.values()
         if not (isinstance(expected, list) or isinstance(actual, list)):
-            return baseline, self._set(live, self._strip(actual, expected, stacks))
-        own_expected, own_live = (self._strip(value, self._declared, stacks) for value in (expected, actual))
+            return baseline, self._set(live, self._remove_declared(actual, expected, stacks))
+        own_expected, own_live = (
+            self._remove_declared(value, self._declared, stacks) for value in (expected, actual)
+        )
+        # Inline policies were removed by name alone, so put back those whose document may have been edited.
         for item in list_or_empty(actual):
             if item not in list_or_empty(own_live) and self._is_unexplained_policy(item):
                 own_live = [*own_live, item]
@@ -176,7 +185,10 @@ class SharedProperty:
         return bool(self.find_policy_resources(element)) and not self.check_policy_owners(element).is_yes
 
     def preserve(self, desired: Properties, live: Properties) -> Properties:
-        """Return `desired` with everything that other stacks declare exactly as it is in `live`."""
+        """Return `desired` with everything that other stacks declare exactly as it is in `live`.
+
+        A revert writes the result, so that it does not remove another stack's rule or policy.
+        """
         wanted = self._get(desired)
         actual = self._get(live)
         if wanted == actual or not self._stacks:
@@ -188,11 +200,11 @@ class SharedProperty:
         wanted = list_or_empty(wanted)
         actual = list_or_empty(actual)
         stacks = self._stacks.values()
-        own_live = self._strip(actual, self._declared, stacks)
+        own_live = self._remove_declared(actual, self._declared, stacks)
         foreign = [item for item in actual if item not in own_live]
         # If both stacks declare an element under one name, writing ours would overwrite theirs.
         kept = own_live if foreign else self._declared
-        own = self._strip(wanted, kept, stacks)
+        own = self._remove_declared(wanted, kept, stacks)
         merged = [*own, *foreign]
         if merged == wanted:
             return desired
@@ -202,10 +214,10 @@ class SharedProperty:
         return self._set(desired, merged)
 
     def check_additions(self, baseline: Properties, live: Properties) -> Answer:
-        """Return whether a stack declares an addition that `exclude` left. The answer is never yes."""
+        """Return unknown if a stack may declare an addition that `exclude` left, and otherwise no."""
         expected = self._get(baseline)
         actual = self._get(live)
-        own = self._strip(actual, self._declared, [self._differ.context])
+        own = self._remove_declared(actual, self._declared, [self._differ.context])
         if isinstance(own, list):
             known = [*list_or_empty(expected), *list_or_empty(self._declared)]
             matches = self._differ.matches_template
@@ -216,7 +228,7 @@ class SharedProperty:
         return self.check_value(own)
 
     def check_value(self, value: Any) -> Answer:
-        """Return whether a stack declares a part of an unexplained value. The answer is never yes."""
+        """Return unknown if a hidden, undeployed or unread resource may declare a part of it, or else no."""
         return check_candidates(self._differ.context, self.owner_types, partial(self._may_declare, value))
 
     def find_undeployed_owners(self, element: Any) -> list[ResourceState]:
@@ -233,16 +245,19 @@ class SharedProperty:
         for properties in _iter_possible_properties(other.properties, self._differ.record.physical_id):
             stack = self._differ.context.isolate(replace(other, properties=properties))
             declarations = self._find_declarations(stack)
-            if len(declarations) <= self._unconditional_count:
+            if len(declarations) <= self._count_in_empty_stack:
                 continue
-            if is_hidden(repr(declarations)) or self._strip(value, self._declared, [stack]) != value:
+            if (
+                is_hidden(repr(declarations))
+                or self._remove_declared(value, self._declared, [stack]) != value
+            ):
                 return True
         return False
 
     def _find_declarations(self, stack: SiblingLookup) -> list[Any]:
         return list(self.prop.rules.owned_by[self.prop.schema_path](self._differ.record, stack))
 
-    def _strip(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
+    def _remove_declared(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
         """Remove what `stacks` declare, except list elements in `own`. Other values are replaced by `own`."""
         if value is ABSENT:
             return value

@@ -1,6 +1,10 @@
 """Filter out live values that another resource of the stack manages.
 
 For example, an `AWS::IAM::Policy` adds an inline policy to a role. It is not drift of the role's `Policies`.
+
+Such a resource is a *sibling*. `rules.owned_by` has a function for each shared property that yields what
+siblings add to it. Each item is a value, a predicate for live elements, a `MatchOne` (a partly unknown
+value), or ALL_ELEMENTS.
 """
 
 from __future__ import annotations
@@ -53,6 +57,7 @@ def remove_sibling_values(
         if any(matches(prop, declared, actual) for declared in owned):
             return expected
         return actual
+    # A sibling manages the whole list, so it is compared only if the resource declares it too.
     if ALL_ELEMENTS in owned:
         if prop.name in record.properties:
             return actual
@@ -105,6 +110,7 @@ def list_owning_siblings(
     def count(siblings: Mapping[str, ResourceState]) -> int:
         return len([*find_owned(record, replace(context, siblings=siblings))])
 
+    # What is found even in an empty stack comes from AWS, so a sibling must add to that number.
     by_aws = count({})
     return [sibling for name, sibling in context.siblings.items() if count({name: sibling}) > by_aws]
 
@@ -128,6 +134,7 @@ def _remove_from_fields(
 
 
 def _get_sibling_owned_fields(prop: PropertyContext) -> set[str]:
+    """Return the fields of an object that are, or contain, a property to which siblings can add."""
     depth = len(prop.schema_path)
     return {path[depth] for path in prop.rules.owned_by if path[:depth] == prop.schema_path != path}
 
