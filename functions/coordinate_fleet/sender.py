@@ -29,7 +29,8 @@ from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.causes import Hold, Update
 from driftwarden.notifications.context import StoredReport
-from driftwarden.notifications.delivery import DeliveryOutcome, deliver, deliver_shared
+from driftwarden.notifications.delivery import deliver, deliver_shared
+from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.policy import Situation
 from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.updates import list_updates

@@ -1,4 +1,10 @@
-"""The summary step of a fleet run."""
+"""The last step of a fleet run: sends the alerts and stores the report about all its stacks.
+
+Terms:
+    Inventory: The stacks (members) that discovery found, and the sources that it could not list (gaps).
+    Row: One stack in the fleet's report. It has a `problem` if, for example, its scan was missed.
+    Unwatched: An account or state bucket that exists, but is not configured for scanning.
+"""
 
 from __future__ import annotations
 
@@ -142,7 +148,9 @@ def _find_unwatched(
             return list(find_unwatched_buckets(clients, event.watched_buckets))
         return []
 
-    roles = dict.fromkeys(source.role_arn for source in resolve_sources(event, environment, MemberAccounts()))
+    # Without the organization's member accounts, only the sources that the fleet names itself remain.
+    named_sources = resolve_sources(event, environment, MemberAccounts())
+    roles = dict.fromkeys(source.role_arn for source in named_sources)
     yield from chain.from_iterable(map_concurrently(find_buckets, roles))
 
     member_roles = chain.from_iterable(accounts.roles.values())

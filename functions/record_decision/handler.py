@@ -8,7 +8,7 @@ real execution submitted it.
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
 from driftwarden.gate.audit_store import AuditStore
@@ -84,14 +84,7 @@ def _process_decision(
             "changed. Submit a new decision for the pending request."
         )
 
-    stored, etag = audit_store.get_decision_with_etag(plan_id, approval_requests[0].number)
-    forgery_error = None
-    if etag:  # An object exists, although it may be malformed.
-        forgery_error = _detect_forgery(stored, approval_requests[0], run, environment)
-    # Once the run no longer waits, a forged decision is preserved as evidence.
-    if forgery_error and not environment.verifier.find_waiting_state(run):
-        raise forgery_error
-
+    stored, etag, forgery_error = _load_decision(plan_id, approval_requests[0], run, environment)
     proposed = None
     if stored is None or forgery_error:
         proposed = _build_new_decision(approval_requests[0], run, request, environment)
@@ -105,19 +98,46 @@ def _process_decision(
     delivered = False
     if run.status == RUNNING:
         delivered = resume_execution(environment.clients, approval_requests, stored)
-    is_own_decision = request.execution in stored.executions
-    if not is_own_decision and not (delivered and stored.decision == request.decision):
-        raise build_already_decided_error(stored, delivered_now=delivered)
+    _require_same_decision(request, stored, delivered=delivered)
 
-    # A token works only once. If the decision was already stored and the run goes on, an earlier attempt
-    # may have delivered it, so a failed delivery is no error.
-    is_newly_stored = stored is proposed
-    if not delivered and (is_newly_stored or run.status != RUNNING):
+    # A token works only once, so a retry cannot deliver again what its first attempt has delivered.
+    was_stored_earlier = stored is not proposed
+    may_be_delivered_earlier = was_stored_earlier and run.status == RUNNING
+    if not delivered and not may_be_delivered_earlier:
         raise ApprovalExpired(
             f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
             "Request the revert again."
         )
     return _build_response(stored, 0, run)
+
+
+class _StoredDecision(NamedTuple):
+    """What S3 has for a run. `decision` is None if the object is missing or malformed."""
+
+    decision: Decision | None
+    etag: str
+    forgery_error: UnverifiedInvocationError | None
+
+
+def _load_decision(
+    plan_id: str, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
+) -> _StoredDecision:
+    """Load and verify a run's decision. Raise if it is forged and may no longer be replaced."""
+    stored, etag = environment.audit_store.get_decision_with_etag(plan_id, approval.number)
+    forgery_error = None
+    if etag:  # An object exists, although it may be malformed.
+        forgery_error = _detect_forgery(stored, approval, run, environment)
+    # Once the run no longer waits, a forged decision is preserved as evidence.
+    if forgery_error and not environment.verifier.find_waiting_state(run):
+        raise forgery_error
+    return _StoredDecision(stored, etag, forgery_error)
+
+
+def _require_same_decision(request: DecisionRequest, stored: Decision, *, delivered: bool) -> None:
+    """Raise AlreadyDecided unless the decision is the caller's, or this call delivered one that agrees."""
+    is_own_decision = request.execution in stored.executions
+    if not is_own_decision and not (delivered and stored.decision == request.decision):
+        raise build_already_decided_error(stored, delivered_now=delivered)
 
 
 def _build_response(decision: Decision, missing: int, run: ExecutionInfo) -> dict[str, Any]:

@@ -24,7 +24,7 @@ from driftwarden.findings.store import StoredRecord
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext, StoredReport
-from driftwarden.notifications.delivery import DeliveryOutcome
+from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.redact import Redactor

@@ -15,7 +15,7 @@ from driftwarden.findings.scan_lease import (
     release_lease,
 )
 from driftwarden.findings.sent import SentRecord
-from driftwarden.notifications.delivery import DeliveryOutcome
+from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.reports.document import Notice
 from runtime.function import logger
 from scan_stack.context import ScanContext

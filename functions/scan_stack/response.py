@@ -4,7 +4,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.findings.history import FindingHistory
-from driftwarden.notifications.delivery import DeliveryOutcome
+from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.updates import has_due_updates
 from runtime.function import logger, redactor
 from scan_stack.storage import StoredScan

@@ -68,19 +68,49 @@ def store_scan(
     bucket = context.bucket
     document = comparison.document
     errors: list[str] = []
-    latest_notices = None
+
+    may_replace_latest = False
     # Unsaved notices wait for a full scan, whose alert shows the whole stack.
     if not document.is_partial:
         latest_notices = _try(partial(check_latest_report, bucket, context.stack), errors)
+        # If the check fails, a corrupt latest report has no copy yet, so it must stay.
+        may_replace_latest = latest_notices is not None
         document = document.add_notices((*unsaved.notices, *(latest_notices or ())))
+
     empty = locate_history(bucket, context.stack)
     before = _try(empty.load, errors) or replace(empty, is_saved=False)
     evidence = ScanEvidence(detect_destroyed(document, before.record), comparison.inputs)
-    likely_writers = _find_likely_writers(context, comparison, before.record, evidence)
+    update = _prepare_history_update(
+        context, comparison, before.record, evidence, nested=nested, unsaved=unsaved
+    )
+    history = _save_history(before, update, errors)
+
+    document = _add_history(evidence.document, history.record)
+    report, page_error = _store_report(context, document, history.record, errors)
+    if may_replace_latest:
+        _try(partial(bucket.store_latest, report.document), errors)
+
+    had_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in before.record.open_findings)
+    return StoredScan(
+        history=history, report=report, had_failed=had_failed, errors=tuple(errors), page_error=page_error
+    )
+
+
+def _prepare_history_update(
+    context: ScanContext,
+    comparison: Comparison,
+    before: FindingHistory,
+    evidence: ScanEvidence,
+    *,
+    nested: Sequence[str],
+    unsaved: UnsavedUpdates,
+) -> Callable[[FindingHistory], FindingHistory]:
+    """Look up who made the changes, and return the function that applies the scan to a history."""
+    likely_writers = _find_likely_writers(context, comparison, before, evidence)
     # The finder confirms roles as authors, which decides whether a tool's edit alerts.
     finder = None
     if comparison.author_finder and context.event.attribution:
-        finder = replace(comparison.author_finder, history=before.record, now=document.finished_at)
+        finder = replace(comparison.author_finder, history=before, now=comparison.document.finished_at)
 
     def update(history: FindingHistory) -> FindingHistory:
         """Apply what the previous scan could not save, and then this scan. A write conflict repeats it."""
@@ -96,23 +126,7 @@ def store_scan(
         after = after.model_copy(update={"nested": sorted({*after.nested, *nested}), "owner": owner})
         return queue_events(after, history.suppressed)
 
-    history = _save_history(before, update, errors)
-    document = _add_history(evidence.document, history.record)
-    page_error = ""
-    try:
-        page = _render_page(context, document, history.record)
-    except Exception as error:
-        page_error = log_error(describe_page_error(error))
-        page = render_missing_page(page_error)
-        document = document.model_copy(update={"warnings": [page_error, *document.warnings]})
-    report = _store_report(context, document, page, errors)
-    # Only a full scan replaces the latest report, and only if it could check the stored one.
-    if latest_notices is not None:
-        _try(partial(bucket.store_latest, report.document), errors)
-    had_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in before.record.open_findings)
-    return StoredScan(
-        history=history, report=report, had_failed=had_failed, errors=tuple(errors), page_error=page_error
-    )
+    return update
 
 
 def _find_likely_writers(
@@ -154,12 +168,21 @@ def _render_page(context: ScanContext, document: ScanReport, history: FindingHis
 
 
 def _store_report(
-    context: ScanContext, document: ScanReport, page: bytes | None, errors: list[str]
-) -> StoredReport:
+    context: ScanContext, document: ScanReport, history: FindingHistory, errors: list[str]
+) -> tuple[StoredReport, str]:
+    """Store the report with its HTML page. Also return why the page could not be rendered, or ""."""
+    page_error = ""
+    try:
+        page = _render_page(context, document, history)
+    except Exception as error:
+        page_error = log_error(describe_page_error(error))
+        page = render_missing_page(page_error)
+        document = document.model_copy(update={"warnings": [page_error, *document.warnings]})
+
     location = _try(partial(context.bucket.store, document, page), errors)
     if location is None:
-        return StoredReport(document, None, errors[-1])
-    return StoredReport(document, location)
+        return StoredReport(document, None, errors[-1]), page_error
+    return StoredReport(document, location), page_error
 
 
 def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:

@@ -21,9 +21,10 @@ from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings, map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
+from driftwarden.keep.declared_values import find_unset_block, to_declared_value
 from driftwarden.keep.identifiers import DISTINCTIVE
 from driftwarden.keep.pairing import wrap_in_list
-from driftwarden.keep.values import ValuePlanner, find_unset_block, to_declared_value
+from driftwarden.keep.values import ValuePlanner
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH

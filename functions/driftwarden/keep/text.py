@@ -49,24 +49,30 @@ class TemplateText:
         key = edit.path[depth]  # The last step of the path, or the first one that the file lacks.
         exists = key in parent.members
         if edit.value is ABSENT and not exists:
+            # The parsed file has the value, but the text of this map does not, so `<<` must supply it.
             raise Refusal("The value comes from a YAML merge key")
 
+        # To set `A.B.C` in a file that has only `A`, add `B: {C: value}`.
         value = edit.value
         for missing_key in reversed(edit.path[depth + 1 :]):
             value = {missing_key: value}
 
         if edit.mode == "wrap" and exists:
+            # `value` is the whole list, which replaces the member if there is no room for a dash.
             return self._wrap(parent.members[key]) or self._replace(parent, key, value)
-        if exists and edit.mode != "insert":
-            if value is not ABSENT:
-                return self._replace(parent, key, value)
-            if len(parent.members) > 1:
-                return self._remove(parent, key)
-        elif parent.members:
-            return self._insert(parent, key, value)
 
-        # The parent gets its first member or loses its last one, so it is written as a whole.
-        return self.apply(Edit(edit.path[:depth], _build_collection(key, value)))
+        is_addition = not exists or edit.mode == "insert"
+        is_removal = not is_addition and value is ABSENT
+        adds_first_member = is_addition and not parent.members
+        removes_last_member = is_removal and len(parent.members) == 1
+        if adds_first_member or removes_last_member:
+            # Block style has no empty map or list, so the parent is written as a whole.
+            return self.apply(Edit(edit.path[:depth], _build_collection(key, value)))
+        if is_addition:
+            return self._insert(parent, key, value)
+        if is_removal:
+            return self._remove(parent, key)
+        return self._replace(parent, key, value)
 
     def mask(self, paths: list[Path], mask: str) -> str:
         """Return the text with the scalars at the paths masked. The lines keep their numbers."""

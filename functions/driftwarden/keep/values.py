@@ -6,7 +6,6 @@ what AWS returns for a setting that is not set. The plan also changes as little 
 
 `prop` is a property path with its schema (`shape`) and these flags:
     free: It is inside a free-form map or a document, whose keys the schema does not list.
-    closed: It is inside a document to which AWS adds no keys.
     is_unknown: Neither the schema nor the type's declaration has this field.
     never_read_back, is_unread: AWS or the reader does not return it, so its absence means nothing.
 
@@ -15,7 +14,6 @@ what AWS returns for a setting that is not set. The plan also changes as little 
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -30,6 +28,12 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.keep.declared_values import (
+    find_unset_block,
+    list_parents,
+    to_declared_element,
+    to_declared_value,
+)
 from driftwarden.keep.pairing import (
     normalize,
     pair_elements,
@@ -38,74 +42,6 @@ from driftwarden.keep.pairing import (
 from driftwarden.resources.registry import get_declaration
 
 _ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
-
-
-def to_declared_value(prop: PropertyContext, live: Any) -> Any:
-    """Return a live value without read-only fields and stand-ins for "not set", or ABSENT if it is one.
-
-    For example, a log group without retention is read as `RetentionInDays: 0`, which no template may declare.
-    """
-    if live is None or prop.read_only or _is_stand_in(prop, live):
-        return ABSENT
-    takes_only_text = prop.shape.json_types == ("string",) and not prop.shape.has_type_variants
-    if isinstance(live, Mapping) and takes_only_text:
-        return json.dumps(live)
-    if prop.is_free_form or prop.aws_adds_no_keys or prop.is_document:
-        return live
-
-    value: Any
-    if isinstance(live, Mapping):
-        value = _to_declared_fields(prop, live)
-        # An object that is empty in AWS can be a setting, as in a web ACL's `Block: {}`.
-        is_empty_setting = not live and not prop.shape.is_map
-        is_unset = not value and not is_empty_setting
-    elif isinstance(live, list):
-        elements = [_to_declared_element(prop, item) for item in live]
-        value = [element for element in elements if element is not ABSENT]
-        is_unset = not value
-    else:
-        value = live
-        is_unset = live == ""
-
-    if is_unset and not prop.shape.required:
-        return ABSENT
-    return value
-
-
-def _to_declared_fields(prop: PropertyContext, live: Mapping[str, Any]) -> dict[str, Any]:
-    # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
-    switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown_field]
-    if not all(live[key] for key in switches):
-        return {}
-    fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
-    return {key: item for key, item in fields.items() if item is not ABSENT and key not in switches}
-
-
-def _to_declared_element(parent: PropertyContext, live: Any) -> Any:
-    if isinstance(live, Mapping):
-        return to_declared_value(parent.element, live)
-    return live
-
-
-def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
-    if prop.shape.required or live is ABSENT or live is True:  # A flag that a template omits is usually off.
-        return False
-    if prop.name == "ProvisionedThroughput" and isinstance(live, Mapping):
-        return not any(live.values())  # DynamoDB returns zeros for an on-demand table or index.
-    return bool(live == prop.declaration.empty and prop.get_default() in (ABSENT, live))
-
-
-def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
-    """Return the path of the block around `path` that AWS returns as a stand-in, or else `path`."""
-    for block in _list_parents(path):
-        if _is_stand_in(get_property(resource_type, block), get_value(live, block)):
-            return block
-    return path
-
-
-def _list_parents(path: Path) -> list[Path]:
-    """Return `A` and `A.B` for the path `A.B.C`."""
-    return [path[:length] for length in range(1, len(path))]
 
 
 class ValuePlanner:
@@ -129,10 +65,11 @@ class ValuePlanner:
         # A path can lead into a document that the file declares as JSON text.
         target = self._declared
         for difference in differences:
-            for parent in _list_parents(difference.path):
+            for parent in list_parents(difference.path):
                 target = replace_value(target, parent, try_parse_json(get_value(target, parent)))
 
         wanted, changed_paths = self._insert_live_values(target, differences)
+        # `wanted` has the values as AWS writes them. `target` gets them in the form that the file uses.
         for path in changed_paths:
             value = get_value(wanted, path)
             if value is not ABSENT:
@@ -167,11 +104,11 @@ class ValuePlanner:
         live = (difference.unhashed or difference).live
         parent = get_property(self._type, path[:-1])
         if has_elements(parent):
-            return path, _to_declared_element(parent, live)
+            return path, to_declared_element(parent, live)
 
         if not parent.shape.is_map:
             unset_block = find_unset_block(self._type, self._live, path)
-            for block in _list_parents(difference.path):
+            for block in list_parents(difference.path):
                 if block == unset_block or get_value(self._declared, block) is ABSENT:
                     path = block
                     live = get_value(self._live, block)
@@ -191,6 +128,7 @@ class ValuePlanner:
         if spec is None:
             return
         for rule in spec.dependencies:
+            # `rule.paths` depend on `rule.on`. If any of them changes, all the others must match AWS too.
             paths = [tuple(text.split(".")) for text in (*rule.on, *rule.paths)]
             if not rule.on or not overlaps(changed, paths):
                 continue

@@ -8,6 +8,7 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, TypeAlias
 
+from driftwarden.core.errors import RoleNotAssumed
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.facts import Problem
@@ -15,6 +16,8 @@ from driftwarden.findings.model import SCAN_FAILURE_ID, SUPPRESSED_STATES, Confi
 from driftwarden.findings.sent import SentAlert
 from driftwarden.reports.document import Notice
 
+ENDED_PROBLEM: Final = "ended"
+"""The `Cause.rule` of a problem that has ended."""
 _METADATA_RULE: Final = "C-TEXT"
 
 Change: TypeAlias = Literal["new", "changed", "raised", "ended", "transient", "destroyed", "notice", "open"]
@@ -53,7 +56,12 @@ class Cause(NamedTuple):
     Attributes:
         kind: The `kind` of an alert about it.
         topic: The resource type and top-level property, a tag's key, a notice's kind or a problem's summary.
-        rule: The severity rule of an open finding, or the state of a closed one.
+        rule: Separates the causes of one topic. It is:
+            - for an open or transient finding, its severity rule, such as `C-TEXT`;
+            - for a failed scan, the class of its error;
+            - for a closed finding, its state, such as `accepted`, with the note on its end if it is over;
+            - for a problem that has ended, `ENDED_PROBLEM`;
+            - for an open problem or a plain notice, "".
         is_over: It has ended, and subscribers knew of it. Its level then rates no message.
         is_metadata: Only a tag or a description differs.
     """
@@ -69,6 +77,16 @@ class Cause(NamedTuple):
     def rank(self) -> tuple[bool, int]:
         """Sorts the most severe cause first, and those that are over last."""
         return self.is_over, self.level.rank
+
+    @property
+    def is_ended_problem(self) -> bool:
+        """Whether it is a problem that has ended, even if subscribers never knew of it."""
+        return self.rule == ENDED_PROBLEM
+
+    @property
+    def is_role_failure(self) -> bool:
+        """Whether it is a scan that failed because a role could not be assumed."""
+        return self.rule == RoleNotAssumed.__name__
 
     @property
     def is_critical(self) -> bool:

@@ -19,7 +19,6 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Final, TypeAlias
 
-from driftwarden.core.errors import RoleNotAssumed
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel, StackId
@@ -247,7 +246,7 @@ class _Rules:
             return "automation"
         if update.stack in self._only_counted_stacks:
             return "deleted"
-        if self._situation.has_account_record and cause.rule == RoleNotAssumed.__name__:
+        if self._situation.has_account_record and cause.is_role_failure:
             return "account"
         if not self._is_known_metadata(update) or update.hold or self._situation.alerts_every_scan(update):
             return ""

@@ -27,7 +27,7 @@ from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.sent import SentAlert
-from driftwarden.notifications.causes import Cause, Change, Hold, Route, Update, get_cause
+from driftwarden.notifications.causes import ENDED_PROBLEM, Cause, Change, Hold, Route, Update, get_cause
 from driftwarden.notifications.comparison import Comparison, find_hold, is_live
 from driftwarden.notifications.urgent import UrgentComparison
 
@@ -221,9 +221,9 @@ class _OwnerComparison(Comparison):
             # A sink that works again has received what it missed.
             create = partial(create, status=status, is_covered=problem.kind == "undelivered")
             if not is_known:
-                yield create(change="transient", cause=cause._replace(rule="ended"))
+                yield create(change="transient", cause=cause._replace(rule=ENDED_PROBLEM))
             elif was_open:
-                yield create(change="ended", cause=cause._replace(rule="ended", is_over=True))
+                yield create(change="ended", cause=cause._replace(rule=ENDED_PROBLEM, is_over=True))
         elif is_known and was_open:
             period = WEEKLY
             if problem.is_lost_watch:

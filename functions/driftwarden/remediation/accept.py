@@ -1,25 +1,17 @@
 """Accept findings. `drift --accept` also writes their live values to cdkd's state, as cdkd does.
 
-An acceptance suppresses a finding while it has one value. A `StateEdit` also changes cdkd's baseline: its
-capture (`observedProperties`, read after the deploy) or, without one, the declared `properties`. A property
-is uncaptured if cdkd did not read it, and unsettled if a failed deploy may have changed it.
+An acceptance suppresses a finding while it has one value. A `StateEdit` also changes the value that cdkd
+expects. A property is unsettled if a failed deploy may have changed it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import (
-    get_property,
-    replace_element,
-)
-from driftwarden.compare.rules import get_record_context, get_root_context
-from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.findings import Finding, Kind, Source
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -31,35 +23,25 @@ from driftwarden.core.model import (
     SourceKind,
     StackState,
 )
-from driftwarden.core.property_paths import get_value
 from driftwarden.remediation.apply.revert import format_unreadable_state
+from driftwarden.remediation.state_edits import (
+    StateEdit,
+    edit_baseline,
+    find_state_refusal,
+    merge_removals,
+    plan_edit,
+)
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
-from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, rescan_resource
-from driftwarden.secrets import Redactor, ResolvedBaseline, mask_value
-from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets import Redactor
 from driftwarden.secrets.findings import strip_fingerprints
-from driftwarden.secrets.mask import get_nested_value
-from driftwarden.secrets.state_policy import check_state_write
 from driftwarden.state import LockOperation
 from driftwarden.state.acceptances import AcceptanceEntry, digest_scope
 from driftwarden.state.lock import StackLock
 from driftwarden.state.source import StackSource
-
-_LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
-"""Later releases of cdkd never accept into `properties`, because the next deploy would delete the value."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class StateEdit:
-    """One live value for cdkd's state. It may be secret, and ABSENT removes the key."""
-
-    path: Path
-    value: Any = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -244,10 +226,10 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
     for item, finding in zip(result.differences, result.findings, strict=True):
         if baseline is None or not is_acceptable(finding, settings):
             continue
-        edit = _plan_edit(result, scanner, item)
+        edit = plan_edit(result, scanner, item)
         state_refusal = ""
         if edit:
-            state_refusal = _find_state_refusal(scanner.state.records[finding.logical_id], baseline, edit)
+            state_refusal = find_state_refusal(scanner.state.records[finding.logical_id], baseline, edit)
         if reason := state_refusal or find_refusal(finding, finding.value_hash):
             refused.append((finding, reason))
         else:
@@ -258,140 +240,18 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
         logical_id=result.record.logical_id,
         resource_type=result.record.resource_type,
         findings=tuple(findings),
-        edits=tuple(_merge_removals(result.record, [*edits.values()])),
+        edits=tuple(merge_removals(result.record, [*edits.values()])),
         replan=lambda: _plan_acceptance(rescan_resource(scanner, result.record, settings), stack_scan),
         refused=tuple(refused),
         settled=find_settled(result, edits),
     )
 
 
-def _plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> StateEdit | None:
-    """Return the edit of cdkd's state. It has no additions, and no values that only a snapshot shows."""
-    is_in_state = item.revertible and item.kind is not Kind.ADDITION and not item.hides_values
-    if scanner.state.ref.source is not SourceKind.CDKD or not is_in_state:
-        return None
-    if item.target and has_unequal_copies(result):
-        return None  # The state has one document for all roles of a policy, but their copies differ.
-    if item.parent:
-        return StateEdit(path=item.path, value=item.live)
-    return _locate_edit(result, scanner, item)
-
-
-def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> StateEdit:
-    """Return the baseline path to edit and the live value to store there.
-
-    A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
-    that the baseline can store.
-    """
-    path: tuple[str, ...] = ()
-    properties: Any = resource.record.baseline
-    for step in change.path:
-        if not isinstance(properties, Mapping) or not isinstance(step, str):
-            break
-        name = _find_key_ignoring_case(properties, step)
-        path = (*path, name)
-        properties = properties.get(name, ABSENT)
-    if len(path) == len(change.path):
-        return StateEdit(path=path, value=_drop_sibling_elements(resource, scanner, change))
-
-    live = _get_live_property(resource, str(change.path[0]))
-    for step in change.path[1 : len(path)]:
-        if not isinstance(live, Mapping):
-            return StateEdit(path=path, value=ABSENT)
-        live = live.get(step, ABSENT)
-    return StateEdit(path=path, value=live)
-
-
-def _find_key_ignoring_case(properties: Mapping[str, Any], name: str) -> str:
-    if name in properties:
-        return name
-    return next((key for key in properties if key.lower() == name.lower()), name)
-
-
-def _get_live_property(resource: ResourceScanResult, name: str) -> Any:
-    """Return a top-level live property by its name or an alias, or ABSENT."""
-    live = resource.live or {}
-    for key in (name, *get_aliases(resource.record.resource_type, name)):
-        if key in live:
-            return live[key]
-    return ABSENT
-
-
-def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> Any:
-    if not isinstance(change.live, list) or resource.resolved_baseline is None:
-        return change.live
-    differ = ResourceDiffer.from_record(resource.record, resource.resolved_baseline.values, scanner.context)
-    prop = get_property(resource.record.resource_type, change.path)
-    return differ.remove_sibling_values(prop, change.expected, change.live)
-
-
-def _find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: StateEdit) -> str:
-    """Return why a live value must not be stored in the state, or ""."""
-    path = edit.path
-    value = edit.value
-    siblings = get_value(replace_element(record.resource_type, record.baseline, path, value), path[:-1])
-    writes = {path: value}
-    if isinstance(siblings, list):
-        # The state stores a list as a whole.
-        writes = {path[:-1]: siblings, path: ABSENT}
-    for target, written in writes.items():
-        recorded = get_nested_value(record.baseline, target)
-        if reason := check_state_write(record, target, recorded, written, baseline.redactor):
-            return reason
-    if mask_value(path, value, baseline, record) != value:
-        return "the value in AWS may be a secret; put a reference into the template and deploy"
-    return ""
-
-
 def _apply_edits(
     original: Mapping[str, Any], records: Mapping[str, ResourceState], plan: AcceptPlan
 ) -> dict[str, Any]:
+    """Return cdkd's state with the accepted values, whose properties are no longer marked as unsettled."""
     document = clear_unsettled(original, {item.logical_id: item.settled for item in plan.acceptances})
     for resource in plan.acceptances:
-        record = records[resource.logical_id]
-        if record.observed is None and document.get("version", 1) > _LAST_VERSION_WITH_EDITED_PROPERTIES:
-            continue
-        row = document["resources"][resource.logical_id]
-        name = "properties" if record.observed is None else "observedProperties"
-        for edit in resource.edits:
-            value = _get_stored_value(record, edit)
-            row[name] = replace_element(record.resource_type, row[name], edit.path, value)
+        edit_baseline(document, resource.logical_id, records[resource.logical_id], resource.edits)
     return document
-
-
-def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
-    """Return the value for `state.json`, or ABSENT if only the acceptance records it.
-
-    `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
-    """
-    name = str(edit.path[0])
-    parent = edit.path[:-1]
-    if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
-        return ABSENT  # A list of only this element would lack the declared ones.
-
-    is_child = name in get_root_context(record.resource_type).rules.defined_children
-    is_uncaptured = record.observed is not None and name not in record.observed
-    cdkd_may_not_read = is_child or (is_uncaptured and record.provisioned_by != "cc-api")
-    is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)
-    if edit.value is ABSENT or cdkd_may_not_read or is_emptied:
-        return ABSENT
-    return to_json_value(edit.value)
-
-
-def _merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
-    """Turn edits that remove all entries of an uncaptured property into edits of the property itself."""
-    accepted = record.baseline
-    for edit in edits:
-        accepted = replace_element(record.resource_type, accepted, edit.path, edit.value)
-    for edit in edits:
-        name = str(edit.path[0])
-        value = accepted.get(name)
-        if _is_empty_and_uncaptured(record, name, value):
-            yield StateEdit(path=(name,), value=value)
-        else:
-            yield edit
-
-
-def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
-    root = get_record_context(record)
-    return value in ({}, []) and name in root.rules.uncaptured

@@ -165,7 +165,7 @@ CHANNELS = {
     "delivery-error": OutputChannel(
         invoke_scanner("scan: log", "scan: answer"),
         (
-            "notifications/delivery.py:_Delivery._log_error",
+            "notifications/outcome.py:ErrorLog.add",
             "scan_stack/response.py:build_response",
             "runtime/function.py:",
         ),

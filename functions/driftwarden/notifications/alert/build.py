@@ -1,4 +1,11 @@
-"""Builds the `AlertDocument` of a message. One stack is a group of one."""
+"""Builds the `AlertDocument` of a message. One stack is a group of one.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Outline: The message's updates, sorted by cause. It has a `scan` only if it is about a single stack.
+    Grouping: Why the updates share a message, such as `reminder`. Empty for one stack or rule file.
+    Leading: The finding that the subject and the commands refer to.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +39,7 @@ from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.grouping import Message
 
 _LIST_LIMITS: Final = (60, 40, 20, 5, 1)
+"""The numbers of entries per list to try, until the alert fits. The last is used even if it does not."""
 _RULE_FILE_LIMITS: Final = (500, 100, 20, 1)
 """The changes of a rule file are in no report, so its alert lists more."""
 _NAMES_PER_ENTRY: Final = 12
@@ -152,6 +160,7 @@ def _build_location(outline: Outline) -> dict[str, Any]:
         "account": {stack.account for stack in outline.stacks},
         "source": {stack.source for stack in outline.stacks},
     }
+    # The problem of an account has no stack. Its id is the account.
     values["account"].update(update.id for update in outline.updates if update.cause.kind == "account")
     fields = {name: found.pop() for name, found in values.items() if len(found) == 1}
     fields["owner"] = outline.message.owner

@@ -47,11 +47,12 @@ def get_severity(outline: Outline) -> SeverityLevel | None:
 
 
 def get_change(outline: Outline) -> AlertChange:
-    """Return why the alert is sent."""
+    """Return why the alert is sent. The precedence is new, changed, accepted, resolved and persisting."""
     changes = {update.change for update in outline.updates}
     has_accepted = any(update.cause.kind == "accepted" for update in outline.updates)
     if changes & {"new", "transient", "destroyed"}:
         return "new"
+    # An acceptance can come as a notice, which must not make the alert `new`.
     if "notice" in changes and not has_accepted:
         return "new"
     if changes & {"changed", "raised"}:

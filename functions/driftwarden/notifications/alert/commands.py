@@ -56,6 +56,7 @@ def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> li
 
 
 def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
+    """List the commands for the leading finding. A transient value is already gone, so it has none."""
     update = outline.leading
     if update is None or update.stack is None or update.change == "transient":
         return []
@@ -157,7 +158,7 @@ def _list_rule_file_steps(outline: Outline, deployment: str) -> list[NextStep]:
         advice = "Correct the file, and store it with `rules store`"
     arguments = ["rules", "show"]
     if get_rule_file_source(outline.rule_file) is SourceKind.CDKD:
-        bucket, *prefix, _, _ = outline.rule_file.removeprefix("s3://").split("/")
+        bucket, *prefix, _folder, _file_name = outline.rule_file.removeprefix("s3://").split("/")
         arguments += ["--source", "cdkd", "--state-bucket", bucket, "--state-prefix", "/".join(prefix)]
     return [
         NextStep(advice),

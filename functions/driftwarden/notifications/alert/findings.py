@@ -70,10 +70,15 @@ def report_missing(part: str, error: Exception) -> str:
 
 
 def _build_details(stack: StackId, finding: TrackedFinding, loader: AlertLoader) -> dict[str, Any]:
+    """Return the summary and, for an open or suppressed finding, its values.
+
+    The values come from its report, or else from the excerpts in the history.
+    """
     details: dict[str, Any] = {"summary": finding.description}
     if not finding.is_open and finding.state not in SUPPRESSED_STATES:
         return details
-    if not finding.path:
+    is_deleted_resource = not finding.path
+    if is_deleted_resource:
         failed_status = ""
         if history := loader.load_history(stack):
             failed_status = history.failed_status

@@ -73,7 +73,7 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
 def format_cause(cause: Cause) -> str:
     """Format a cause, as in `SQS::Queue Policy ended`."""
     topic = shorten_middle(_TOPICS.get(cause.topic, cause.topic.removeprefix("AWS::")), _TOPIC_LENGTH)
-    if cause.rule == "ended":
+    if cause.is_ended_problem:
         return f"has ended: {topic}"
     suffixes = {"accepted": f" {cause.rule}", "ended": " ended", "notice": " notice"}
     return topic + suffixes.get(cause.kind, "")
@@ -100,6 +100,7 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: Counter[str]) -> Headline:
+    """Name a single failed operation, uncompared resource or ended finding. Otherwise, list the counts."""
     scan = outline.scan
     first = outline.updates[0]
     if scan is None:
@@ -170,6 +171,7 @@ def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> st
 
 
 def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
+    """Return the sentence that all updates share, or else their count with the first one as an example."""
     stacks = outline.stacks
     if not outline.causes:
         return Headline("nothing is open")

@@ -1,4 +1,8 @@
-"""Loads the findings and reports that the updates of a message are about."""
+"""Loads the findings and reports that the updates of a message are about.
+
+An update is a finding, problem or notice to send. A transient one is about a value that was gone before it
+was sent, and has that `ConfirmedValue` as its `item`.
+"""
 
 from __future__ import annotations
 

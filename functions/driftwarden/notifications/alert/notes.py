@@ -1,4 +1,9 @@
-"""The lines of an alert before and after its entries."""
+"""The lines of an alert before and after its entries.
+
+An outline has the alert's updates, and a `scan` if it is about a single stack. Its `grouping` says why the
+updates share a message: an `inventory` has a fleet's first findings, and an `overflow` has those beyond an
+account's limit of alerts. Only a reminder has an `interval`.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +25,7 @@ _INVENTORY_NOTES: Final = (
     "These findings stay open. Until a value changes, it appears only in a weekly reminder.",
 )
 _REMINDER_TITLES: Final = {DAY: "Daily reminder", WEEK: "Weekly reminder"}
+_DATE_LENGTH: Final = len("YYYY-MM-DD")
 _WARNING_LENGTH: Final = 200
 
 
@@ -42,7 +48,7 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
     if not outline.updates:
         return [f"{title}. Nothing is open."]
     oldest = min(update.first_seen for update in outline.updates)
-    return [f"{title}. Still open: {levels}. The oldest is from {oldest[:10]}."]
+    return [f"{title}. Still open: {levels}. The oldest is from {oldest[:_DATE_LENGTH]}."]
 
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
@@ -101,7 +107,7 @@ def _format_reminder_counts(counts: ReminderCounts) -> str:
         parts.append(f"{format_count(counts.ended, 'metadata finding')} ended")
     if counts.automation:
         parts.append(f"{format_count(sum(counts.automation.values()), 'change')} by tools")
-    return f"Since {counts.since[:10]}: {', '.join(parts)}."
+    return f"Since {counts.since[:_DATE_LENGTH]}: {', '.join(parts)}."
 
 
 def _list_automation(counts: ReminderCounts) -> list[str]:

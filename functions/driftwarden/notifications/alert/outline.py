@@ -85,7 +85,10 @@ class Outline:
 
     @cached_property
     def replaced_ends(self) -> dict[Update, Update]:
-        """The ends of accepted or ignored findings that also have a notice, each with that notice."""
+        """The ends of accepted or ignored findings that also have a notice, each with that notice.
+
+        Both updates tell of the same acceptance or rule, so the alert shows only the notice.
+        """
         accepted = [update for update in self.message.updates if update.cause.kind == "accepted"]
         replaced = {}
         for own in group_by(accepted, lambda update: update.stack).values():

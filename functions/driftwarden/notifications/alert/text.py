@@ -94,7 +94,7 @@ def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice
 def _select_entries(
     document: AlertDocument, entries: list[AlertFinding | AlertNotice]
 ) -> list[AlertFinding | AlertNotice]:
-    """Return the first entries of each type of update."""
+    """Return the first entries of each type of update. All types in `_NEWS` share one limit."""
     selected = []
     counts: Counter[object] = Counter()
     for entry in entries:

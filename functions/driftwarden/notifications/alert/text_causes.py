@@ -24,6 +24,7 @@ from driftwarden.reports.display import format_levels
 _MAX_CAUSES: Final = 5
 """The text has this many causes, or all critical ones if there are more."""
 _EXAMPLES_BY_CAUSE_COUNT: Final = {1: 5, 2: 3, 3: 2}
+"""The number of examples for each cause, by the number of causes shown. More causes get one each."""
 _NAME_LENGTH: Final = 80
 _TEXT_LENGTH: Final = 240
 _MESSAGE_LENGTH: Final = 900

@@ -1,4 +1,8 @@
-"""Puts one entry of an alert into words."""
+"""Puts one entry of an alert into words.
+
+A finding has a `name` (`Shop/Queue`), a `change` (`DelaySeconds: 1 -> 9`), a `rating` (its severity and the
+reason) and an `origin` (who made or accepted the change). A transient value was gone before it was sent.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The base class of sinks, and batched delivery of finding updates."""
+"""The base class of sinks, and batched delivery of finding updates.
+
+An update's fingerprint is a short text for what the sink was told. The caller stores it, so that the same
+update is not sent again.
+"""
 
 from __future__ import annotations
 

@@ -74,6 +74,7 @@ def publish_alert(
     except PublishError as error:
         if not is_owned or get_error_code(error.__cause__) not in _TOPIC_NOT_FOUND_CODES:
             raise
+        # The owner has no topic, so the shared one gets the alert.
         publish_alert(clients, topic_arn, alert)
 
 
@@ -155,7 +156,12 @@ def has_confirmed_subscriber(clients: Clients, topic_arn: str) -> bool:
 
 @contextmanager
 def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
-    """Publish in the block unless the topic has no subscriber."""
+    """Run the block, which publishes, unless the topic is known to have no confirmed subscriber.
+
+    Raises:
+        NoSubscriber: Before the block, if there is none. After the block, if the check failed for another
+            reason than a denial. In both cases the alert stays due, so it is tried again later.
+    """
     try:
         has_subscriber = any(map(is_confirmed, iter_subscriptions(clients, topic_arn)))
     except AWS_ERRORS as error:

@@ -2,6 +2,9 @@
 
 The history stores a fingerprint of the last update delivered to each sink, so failed updates are retried and
 successful ones are not repeated.
+
+A tracked finding is the history's entry for a finding. A scan-health finding stands for a failed or
+incomplete scan, and has no resource.
 """
 
 from __future__ import annotations
@@ -54,7 +57,8 @@ def iter_pending_updates(
     for tracked in findings:
         last = delivered.get(tracked.key, "")
         fingerprint = _compute_fingerprint(tracked, refresh_period)
-        if fingerprint == last or tracked.revisions.pending_since:
+        awaits_deployment = bool(tracked.revisions.pending_since)
+        if fingerprint == last or awaits_deployment:
             continue
         was_open = _is_open(last)
         if not tracked.is_open and not was_open:
@@ -102,6 +106,7 @@ def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
         return finding.state.value
     words = [finding.level.value, finding.digest[:12]]
     if finding.attribution.who:
+        # Finding the author, and each correction (`who1`, `who2`), sends the finding again.
         words.append(f"who{finding.attribution.author_corrections or ''}")
     # With `since`, a reopened finding is sent even if the delivery of its end was not recorded.
     words += [finding.timeline.since, refresh_period]
@@ -109,6 +114,7 @@ def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
 
 
 def _is_open(fingerprint: str) -> bool:
+    """Return whether the sink was last told that the finding is open. "" means that it was told nothing."""
     return bool(fingerprint) and fingerprint not in _STATE_VALUES
 
 

@@ -4,6 +4,9 @@ A job has a step (the changes that restore expected values), removals of undecla
 has only redacted values, so both are planned again from the new read, and must equal the approved ones.
 
 Terms:
+    desired: The properties after the revert. Its `drifted` names those that need a write.
+    child: Something added to the resource that is deleted with a request of its own.
+    dependent: A field that must change together with a reverted one.
     put-back: A change that restores something missing, such as a deleted policy.
     blocked: A removal is not sent, because the put-back of what it may replace has failed.
     withheld: A value is not sent, because a running deploy may declare it, or it has a mask or reference.
@@ -175,27 +178,26 @@ class RevertWorker:
         `RevertResult` in place of the desired values ends the job. The CLI and the gate both end here.
         """
         selected = [item for item in scanned.differences if item.printed_path in job.paths]
+        # A policy has a copy in each of its roles. Only those with a selected difference are written.
         scanned = select_copies(scanned, selected)
         desired = self._resolve_step(job, scanned)
         if isinstance(desired, RevertResult):
             return desired
 
-        approved: frozenset[Path] = frozenset()
+        # The update may touch only the approved paths, which are `changed` and `removed`.
+        changed: frozenset[Path] = frozenset()
         if job.step and desired.drifted:
-            approved = job.paths & {change.path_segments for change in job.step.changes}
+            changed = job.paths & {change.path_segments for change in job.step.changes}
         desired, removed = self._apply_removals(job, scanned, desired)
         if isinstance(desired, RevertResult):
             return desired
 
         children = select_removals(job, scanned)
-        if not desired.drifted and children:
-            self.before_write(job.logical_id)
-            return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
         if not desired.drifted:
-            return self._build_unchanged_result(job, scanned)
+            return self._finish_without_update(job, scanned, children)
 
         complete = add_dependents(job.resource_type, desired, scanned.live or {})
-        mismatch = find_plan_mismatch(scanned, desired.values, approved | removed)
+        mismatch = find_plan_mismatch(scanned, desired.values, changed | removed)
         mismatch = mismatch or complete.find_plan_mismatch(job.items)
         if mismatch:
             return job.build_result(
@@ -208,7 +210,13 @@ class RevertWorker:
         children = [child for child in children if child.difference.printed_path not in blocked]
         return self._remove_children(scanned, children, result)
 
-    def _build_unchanged_result(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+    def _finish_without_update(
+        self, job: RevertJob, scanned: ResourceScanResult, children: list[Addition]
+    ) -> RevertResult:
+        """No property needs a write. Delete the added children, or else say why nothing was sent."""
+        if children:
+            self.before_write(job.logical_id)
+            return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
         if self.state_changed:
             return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
         answer = check_reverted(job.items, scanned)

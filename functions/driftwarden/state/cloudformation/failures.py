@@ -146,7 +146,7 @@ class FailedStackLoader:
         return bool(row.get("LastUpdatedTimestamp", started) >= started)
 
     def _load_record(self, loader: StackLoader, name: str) -> ResourceState:
-        record = loader.resolve_record(name)
+        record = loader.resources.resolve_record(name)
         status = self._rows[name]["ResourceStatus"]
         if not is_stable_status(status):
             # The row has the time of the failure. Its values can be from any earlier deploy.

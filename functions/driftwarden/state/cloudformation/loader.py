@@ -1,4 +1,4 @@
-"""Builds a stack's resource states from its template, and answers the resolver's lookups from AWS.
+"""Loads a stack's template and resource list, and answers the resolver's lookups from AWS.
 
 A "row" is a resource's entry in `ListStackResources`, and a "record" is its `ResourceState`. A "lookup" gets
 a value that the template does not contain, such as an export or another stack's output. The stack
@@ -8,27 +8,22 @@ with that output is the "producer", and the resource that uses it is the "consum
 from __future__ import annotations
 
 import copy
-import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
-from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateError, StateNotFound
-from driftwarden.core.model import ResourceState, UnknownValue
-from driftwarden.core.property_paths import get_value
-from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.core.model import ResourceState
 from driftwarden.secrets import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
-from driftwarden.state.cloudformation.description import StackDescription, is_stable_status
+from driftwarden.state.cloudformation.description import StackDescription
+from driftwarden.state.cloudformation.resources import StackResources
 from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs, ValueUnavailable
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
-
-_WORD: Final = re.compile(r"[A-Za-z0-9]+")
 
 
 class StackLoader(Lookups):
@@ -53,7 +48,6 @@ class StackLoader(Lookups):
     ) -> None:
         self._catalog = catalog
         self._stack = stack
-        self._tags = stack.tags
         self._contents = catalog.get_contents(stack)
         self._rows = self._contents.list_resources()
         self._template = self._contents.get_template()
@@ -69,8 +63,13 @@ class StackLoader(Lookups):
         }
         self.inputs = StackInputs.from_description(stack.item, ids, secret_parameters=secret_parameters)
         self.resolver = TemplateResolver(self._template, self.inputs, self)
-        if stack.is_stable and not self._rows and self._list_unlisted():
+        if stack.is_stable and not self._rows and self.resources.list_unlisted():
             raise StateError(f"CloudFormation listed none of the resources of {stack.name}. Try again later.")
+
+    @property
+    def resources(self) -> StackResources:
+        """The stack's resources, whose values are resolved with this loader's lookups."""
+        return StackResources(self._stack, self._rows, self._template, self.resolver)
 
     def create_child(self, logical_id: str, child: StackDescription) -> StackLoader:
         """Return the loader of a nested stack. A NoEcho value stays secret there."""
@@ -92,70 +91,8 @@ class StackLoader(Lookups):
         loader.resolver = TemplateResolver(loader._template, self.inputs, loader)
         return loader
 
-    def load_records(self, logical_ids: Collection[str] | None = None) -> dict[str, ResourceState]:
-        """Return all or the given resources. The resource list, not the template, says what exists."""
-        records = {}
-        for name, row in self._rows.items():
-            if logical_ids is not None and name not in logical_ids:
-                continue
-            is_removed = name not in self._template.resources and row["ResourceStatus"].startswith("DELETE_")
-            if not is_removed:
-                records[name] = self._load_record(name, row)
-        return records
-
-    def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
-        """Return those of the given resources that a running or failed deployment may still change.
-
-        These are the resources whose status is not stable, those not created yet, and all that refer to one
-        of them. CloudFormation deploys in dependency order, so a dependent's status can be an old one.
-        """
-        resources = self._template.resources
-        rows = self._rows
-        changing = {name for name, row in rows.items() if not is_stable_status(row["ResourceStatus"])}
-        changing.update(self._list_unlisted())
-        changing = self._include_dependents(changing)
-        if self._stack.is_deploying:
-            # It can still roll back what it has changed, and delete what its template lacks.
-            started = self._stack.updated_at
-            for name, row in rows.items():
-                if row.get("LastUpdatedTimestamp", started) > started:
-                    changing.add(name)
-            changing.update(rows.keys() - resources.keys())
-
-        records = {}
-        for name in logical_ids:
-            if name not in changing:
-                continue
-            if name in resources:
-                records[name] = self.resolver.resolve_resource(name)
-            else:
-                records[name] = self._load_record(name, rows[name])
-        return records
-
-    def _list_unlisted(self) -> list[str]:
-        """Return the resources that the template creates, but the resource list lacks."""
-        evaluate = self.resolver.evaluator.evaluate_condition
-        unlisted = []
-        for name, declaration in self._template.resources.items():
-            if name in self._rows:
-                continue
-            is_disabled = "Condition" in declaration and evaluate(str(declaration["Condition"])) is False
-            if not is_disabled:
-                unlisted.append(name)
-        return unlisted
-
-    def _include_dependents(self, logical_ids: set[str]) -> set[str]:
-        """Return the given resources, and those that mention one of them directly or through others."""
-        mentions = {name: set(_WORD.findall(str(item))) for name, item in self._template.resources.items()}
-        found = set(logical_ids)
-        added = logical_ids
-        while added:
-            added = {name for name, words in mentions.items() if name not in found and words & added}
-            found |= added
-        return found
-
     def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
-        """Set `without_lookups` on the results of `load_records` that depend on a lookup.
+        """Set `without_lookups` on the records that depend on a lookup.
 
         It is the record with those values unknown. A finding may have been accepted while a lookup failed,
         and its acceptance then matches only that form.
@@ -172,52 +109,6 @@ class StackLoader(Lookups):
             if offline.properties != record.properties:
                 result[name] = replace(record, without_lookups=offline)
         return result
-
-    def _load_record(self, logical_id: str, row: Item) -> ResourceState:
-        record = self.resolve_record(logical_id)
-        if logical_id not in self._template.resources:
-            return record
-        status = row["ResourceStatus"]
-        # A nested stack has its own report, which explains its status.
-        if not is_stable_status(status) and record.resource_type != NESTED_STACK_TYPE:
-            advice = "repair the stack"
-            if self._stack.is_deploying:
-                advice = "scan again after the deploy"
-            reason = f"its status in CloudFormation is {status}; {advice}"
-            record = replace(record, id_error=UnknownValue(path=(), reason=reason, fixable=True))
-            if not status.endswith("_IN_PROGRESS"):
-                failure = Answer.unknown(f"{logical_id} of stack {self._stack.name} is {status}.")
-                record = replace(record, is_deployed=failure)
-        return record
-
-    def resolve_record(self, logical_id: str) -> ResourceState:
-        """Return a listed resource as the template declares it, whatever its status."""
-        row = self._rows[logical_id]
-        declaration = self._template.resources.get(logical_id)
-        if declaration is None:
-            return ResourceState(
-                logical_id=logical_id,
-                resource_type=row["ResourceType"],
-                physical_id="",
-                properties={},
-                id_error=UnknownValue(
-                    path=(), reason="the stack lists it, but its template does not declare it"
-                ),
-            )
-        record = self.resolver.resolve_resource(logical_id)
-        status = row["ResourceStatus"]
-        deployed_at = row.get("LastUpdatedTimestamp") or self._stack.updated_at
-        return replace(
-            record,
-            construct_path=get_construct_path(declaration),
-            stack_tags=self._tags,
-            deployed_at=deployed_at,
-            resolved_at=self._stack.get_earliest_resolution(deployed_at),
-            # CloudFormation can return `?` for a non-ASCII character, so an id with one may be wrong.
-            has_lossy_text=True,
-            may_be_imported=status != "CREATE_COMPLETE",
-            id_verified=record.id_verified and "?" not in record.physical_id,
-        )
 
     def list_exports(self) -> Mapping[str, str]:
         """Return the values of the region's exports by name. Raises `ValueUnavailable`."""
@@ -330,14 +221,6 @@ class ProducerCache:
             return StackLoader(catalog, stack, producers=self)
         name = catalog.find_name(stack)
         return create_loader(catalog, name, catalog.describe_lineage(name), self)
-
-
-def get_construct_path(declaration: Mapping[str, Any]) -> str:
-    """Return the `aws:cdk:path` of a resource in a template, or ""."""
-    path = get_value(declaration, ("Metadata", "aws:cdk:path"))
-    if isinstance(path, str):
-        return path
-    return ""
 
 
 def create_loader(

@@ -105,10 +105,10 @@ class CloudFormationDeclarations:
         self, ref: StackRef, stack: StackDescription, names: Collection[str]
     ) -> dict[str, ResourceState]:
         loader = create_loader(self._catalog, ref.name, self._catalog.describe_lineage(ref.name))
-        records = loader.load_records(names)
+        records = loader.resources.load_records(names)
         if stack.is_deploying:
             deploying = build_deploying_answer(ref)
-            for name, record in loader.load_changing(names).items():
+            for name, record in loader.resources.load_changing(names).items():
                 physical_id = record.physical_id
                 if not record.source_id:  # The resource is not created yet.
                     physical_id = format_unknown(name)
@@ -127,7 +127,7 @@ class CloudFormationDeclarations:
             return records
         finished = [name for name, record in records.items() if record.is_deployed.is_yes]
         failure = Answer.unknown(f"Stack {stack.name} is {stack.status}.")
-        for name in loader.load_changing(finished):
+        for name in loader.resources.load_changing(finished):
             records[name] = replace(records[name], is_deployed=failure)
         # Declarations are stored, and an event can have a secret that the template hides.
         without_secrets = [name for name in finished if not records[name].no_echo_leaves]

@@ -1,0 +1,90 @@
+"""Convert a value that AWS returns into one that a template may declare.
+
+A "stand-in" is what AWS returns for a setting that is not set.
+
+`prop` is a property path with its schema (`shape`) and these flags:
+    free: It is inside a free-form map or a document, whose keys the schema does not list.
+    closed: It is inside a document to which AWS adds no keys.
+    is_unknown: Neither the schema nor the type's declaration has this field.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare.elements import get_property
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.property_paths import get_value
+
+
+def to_declared_value(prop: PropertyContext, live: Any) -> Any:
+    """Return a live value without read-only fields and stand-ins for "not set", or ABSENT if it is one.
+
+    For example, a log group without retention is read as `RetentionInDays: 0`, which no template may declare.
+    """
+    if live is None or prop.read_only or _is_stand_in(prop, live):
+        return ABSENT
+    takes_only_text = prop.shape.json_types == ("string",) and not prop.shape.has_type_variants
+    if isinstance(live, Mapping) and takes_only_text:
+        return json.dumps(live)
+    if prop.is_free_form or prop.aws_adds_no_keys or prop.is_document:
+        return live
+
+    value: Any
+    if isinstance(live, Mapping):
+        value = _to_declared_fields(prop, live)
+        # An object that is empty in AWS can be a setting, as in a web ACL's `Block: {}`.
+        is_empty_setting = not live and not prop.shape.is_map
+        is_unset = not value and not is_empty_setting
+    elif isinstance(live, list):
+        elements = [to_declared_element(prop, item) for item in live]
+        value = [element for element in elements if element is not ABSENT]
+        is_unset = not value
+    else:
+        value = live
+        is_unset = live == ""
+
+    if is_unset and not prop.shape.required:
+        return ABSENT
+    return value
+
+
+def _to_declared_fields(prop: PropertyContext, live: Mapping[str, Any]) -> dict[str, Any]:
+    # Some APIs have a switch, such as `StreamEnabled`, where a template has or omits the block.
+    switches = [key for key in live if key.endswith("Enabled") and prop.get_child(key).is_unknown_field]
+    if not all(live[key] for key in switches):
+        return {}
+    fields = {key: to_declared_value(prop.get_child(key), item) for key, item in live.items()}
+    return {key: item for key, item in fields.items() if item is not ABSENT and key not in switches}
+
+
+def to_declared_element(parent: PropertyContext, live: Any) -> Any:
+    """Return an element of the list `parent` as a template declares it. Only a map can change."""
+    if isinstance(live, Mapping):
+        return to_declared_value(parent.element, live)
+    return live
+
+
+def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
+    """Return whether a value is the one that clears an optional property, which has no other default."""
+    if prop.shape.required or live is ABSENT or live is True:  # A flag that a template omits is usually off.
+        return False
+    if prop.name == "ProvisionedThroughput" and isinstance(live, Mapping):
+        return not any(live.values())  # DynamoDB returns zeros for an on-demand table or index.
+    return bool(live == prop.declaration.empty and prop.get_default() in (ABSENT, live))
+
+
+def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
+    """Return the path of the block around `path` that AWS returns as a stand-in, or else `path`."""
+    for block in list_parents(path):
+        if _is_stand_in(get_property(resource_type, block), get_value(live, block)):
+            return block
+    return path
+
+
+def list_parents(path: Path) -> list[Path]:
+    """Return `A` and `A.B` for the path `A.B.C`."""
+    return [path[:length] for length in range(1, len(path))]

@@ -1,0 +1,178 @@
+"""Work out where and how cdkd's `state.json` stores an accepted live value.
+
+Terms:
+    capture: The properties that cdkd read after the deploy (`observedProperties`, or `record.observed`).
+    baseline: What an edit changes: the capture or, without one, the declared `properties`.
+    uncaptured: cdkd did not read the property.
+    sibling element: A list element that another resource declares, such as a separate ingress rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import (
+    get_property,
+    replace_element,
+)
+from driftwarden.compare.rules import get_record_context, get_root_context
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.model import (
+    ABSENT,
+    Path,
+    ResourceState,
+    SourceKind,
+)
+from driftwarden.core.property_paths import get_value
+from driftwarden.scan.resource.policy_copies import has_unequal_copies
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.secrets import ResolvedBaseline, mask_value
+from driftwarden.secrets.aliases import get_aliases
+from driftwarden.secrets.mask import get_nested_value
+from driftwarden.secrets.state_policy import check_state_write
+
+_LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
+"""Later releases of cdkd never accept into `properties`, because the next deploy would delete the value."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StateEdit:
+    """One live value for cdkd's state. It may be secret, and ABSENT removes the key."""
+
+    path: Path
+    value: Any = field(repr=False)
+
+
+def plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> StateEdit | None:
+    """Return the edit for a difference, or None if cdkd's state has no place for it, as for an addition."""
+    is_in_state = item.revertible and item.kind is not Kind.ADDITION and not item.hides_values
+    if scanner.state.ref.source is not SourceKind.CDKD or not is_in_state:
+        return None
+    if item.target and has_unequal_copies(result):
+        return None  # The state has one document for all roles of a policy, but their copies differ.
+    if item.parent:
+        return StateEdit(path=item.path, value=item.live)
+    return _locate_edit(result, scanner, item)
+
+
+def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> StateEdit:
+    """Return the baseline path to edit and the live value to store there.
+
+    A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
+    that the baseline can store.
+    """
+    path: tuple[str, ...] = ()
+    properties: Any = resource.record.baseline
+    for step in change.path:
+        if not isinstance(properties, Mapping) or not isinstance(step, str):
+            break
+        name = _find_key_ignoring_case(properties, step)
+        path = (*path, name)
+        properties = properties.get(name, ABSENT)
+    if len(path) == len(change.path):
+        return StateEdit(path=path, value=_drop_sibling_elements(resource, scanner, change))
+
+    live = _get_live_property(resource, str(change.path[0]))
+    for step in change.path[1 : len(path)]:
+        if not isinstance(live, Mapping):
+            return StateEdit(path=path, value=ABSENT)
+        live = live.get(step, ABSENT)
+    return StateEdit(path=path, value=live)
+
+
+def _find_key_ignoring_case(properties: Mapping[str, Any], name: str) -> str:
+    if name in properties:
+        return name
+    return next((key for key in properties if key.lower() == name.lower()), name)
+
+
+def _get_live_property(resource: ResourceScanResult, name: str) -> Any:
+    """Return a top-level live property by its name or an alias, or ABSENT."""
+    live = resource.live or {}
+    for key in (name, *get_aliases(resource.record.resource_type, name)):
+        if key in live:
+            return live[key]
+    return ABSENT
+
+
+def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> Any:
+    if not isinstance(change.live, list) or resource.resolved_baseline is None:
+        return change.live
+    differ = ResourceDiffer.from_record(resource.record, resource.resolved_baseline.values, scanner.context)
+    prop = get_property(resource.record.resource_type, change.path)
+    return differ.remove_sibling_values(prop, change.expected, change.live)
+
+
+def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: StateEdit) -> str:
+    """Return why a live value must not be stored in the state, or ""."""
+    path = edit.path
+    value = edit.value
+    siblings = get_value(replace_element(record.resource_type, record.baseline, path, value), path[:-1])
+    writes = {path: value}
+    if isinstance(siblings, list):
+        # The state stores a list as a whole.
+        writes = {path[:-1]: siblings, path: ABSENT}
+    for target, written in writes.items():
+        recorded = get_nested_value(record.baseline, target)
+        if reason := check_state_write(record, target, recorded, written, baseline.redactor):
+            return reason
+    if mask_value(path, value, baseline, record) != value:
+        return "the value in AWS may be a secret; put a reference into the template and deploy"
+    return ""
+
+
+def edit_baseline(
+    document: dict[str, Any], logical_id: str, record: ResourceState, edits: Iterable[StateEdit]
+) -> None:
+    """Apply the edits of one resource to the parsed `state.json`, in place."""
+    if record.observed is None and document.get("version", 1) > _LAST_VERSION_WITH_EDITED_PROPERTIES:
+        return
+    row = document["resources"][logical_id]
+    name = "properties" if record.observed is None else "observedProperties"
+    for edit in edits:
+        value = _get_stored_value(record, edit)
+        row[name] = replace_element(record.resource_type, row[name], edit.path, value)
+
+
+def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
+    """Return the value for `state.json`, or ABSENT if only the acceptance records it.
+
+    `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
+    """
+    name = str(edit.path[0])
+    parent = edit.path[:-1]
+    if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
+        return ABSENT  # A list of only this element would lack the declared ones.
+
+    is_child = name in get_root_context(record.resource_type).rules.defined_children
+    is_uncaptured = record.observed is not None and name not in record.observed
+    cdkd_may_not_read = is_child or (is_uncaptured and record.provisioned_by != "cc-api")
+    is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)
+    if edit.value is ABSENT or cdkd_may_not_read or is_emptied:
+        return ABSENT
+    return to_json_value(edit.value)
+
+
+def merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
+    """Turn edits that remove all entries of an uncaptured property into edits of the property itself."""
+    accepted = record.baseline
+    for edit in edits:
+        accepted = replace_element(record.resource_type, accepted, edit.path, edit.value)
+    for edit in edits:
+        name = str(edit.path[0])
+        value = accepted.get(name)
+        if _is_empty_and_uncaptured(record, name, value):
+            yield StateEdit(path=(name,), value=value)
+        else:
+            yield edit
+
+
+def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
+    root = get_record_context(record)
+    return value in ({}, []) and name in root.rules.uncaptured
