@@ -1,4 +1,13 @@
-"""The scan pipeline: state -> read -> compare -> report."""
+"""Scans stacks, from their recorded state to their redacted reports.
+
+1. Read each resource and compare it with its expected values (`scan_resources`).
+2. Add the changes since the snapshot that earlier scans stored, and check function code
+   (`_finish_comparison`).
+3. Collect the secrets of all stacks, apply the rules, and redact the findings (`_build_reports`).
+
+`scan_stacks` and `BatchScan` return only reports. `scan_with_details`, `scan_single_resource` and
+`rescan_resource` return unredacted results, for callers that revert, accept or explain a change.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +91,7 @@ class BatchScan:
         """Read and compare stacks concurrently. `preview` is called for each as soon as it is done."""
         settings = self._settings
         scanners = _create_scanners(states, self._clients, self._resolver, settings, self._rate_limiter)
+        # `detect_drift` drops unchanged live values to save memory, but a snapshot needs them.
         scan_one = ResourceScanner.detect_drift
         if settings.compare_snapshot:
             scan_one = ResourceScanner.scan_resource
@@ -92,6 +102,7 @@ class BatchScan:
             def preview_stack(number: int, results: list[ResourceScanResult]) -> None:
                 scanner = scanners[number]
                 compared[number] = _finish_comparison([scanner], [results], self._resolver, settings)[0]
+                # A new RuleUsage, so that only the final report records which rules matched.
                 preview(_evaluate_stack(scanner, compared[number], settings, RuleUsage()).report)
 
             scan_resources(scanners, scan_one, progress, settings.only, preview_stack)
@@ -207,6 +218,7 @@ def _finish_comparison(
 ) -> list[list[ResourceScanResult]]:
     """Compare the stacks with their snapshots, and the code of their functions with the templates."""
     for scanner in scanners:
+        # Fetch the secrets that a comparison needs, and the others only if a result could show one.
         resolver.register_stack_secrets(scanner.state, only_needed=True)
     register_unneeded_secrets(resolver, scanners, found)
     found = [
@@ -219,8 +231,11 @@ def _finish_comparison(
 def _verify_results(
     scanner: ResourceScanner, results: Sequence[ResourceScanResult]
 ) -> list[ResourceScanResult]:
-    """Check the code and the effects of a failure, unless the comparison with a snapshot has done so."""
-    return [exclude_failure_effects(scanner, result) for result in verify_code(scanner, results, {})]
+    """Check function code, and remove the differences that a failed stack operation explains.
+
+    Both steps skip a result that the comparison with a snapshot has already checked.
+    """
+    return [exclude_failure_effects(scanner, result) for result in verify_code(scanner, results, earlier={})]
 
 
 def _build_reports(
@@ -246,7 +261,11 @@ def _build_reports(
 def _compare_with_snapshot(
     scanner: ResourceScanner, results: Sequence[ResourceScanResult], settings: ScanSettings
 ) -> Sequence[ResourceScanResult]:
-    """Add what the snapshot shows. It is untrusted, so it stays out of everything that builds a request."""
+    """Add the changes since the snapshot.
+
+    A compromised scanner could forge a snapshot. The fields from which a revert builds its requests therefore
+    keep the values that they had before this step.
+    """
     if settings.compare_snapshot is None:
         return results
     merged = []
@@ -339,6 +358,7 @@ def _create_evaluator(scanner: ResourceScanner, settings: ScanSettings, usage: R
 def _evaluate_stack(
     scanner: ResourceScanner, found: Sequence[ResourceScanResult], settings: ScanSettings, usage: RuleUsage
 ) -> StackScanDetails:
+    """Rate a stack's differences, apply the rules, and build its redacted report."""
     state = scanner.state
     only = settings.only
     redactor = scanner.resolver.redactor
@@ -346,6 +366,7 @@ def _evaluate_stack(
 
     included = found
     if not settings.includes_unsettled:
+        # A failed cdkd update may have changed these properties, so list them as not compared.
         included = [exclude_unsettled(result) for result in found]
     results = tuple(map(evaluator.evaluate, included))
     unread = [evaluator.evaluate(r) for r in iter_unread(state) if only.includes(r.record.logical_id)]

@@ -1,4 +1,11 @@
-"""Reads the writes in CloudTrail event history, for marks, authors and side effects."""
+"""Reads the writes in CloudTrail event history, to learn what changed and who changed it.
+
+Terms:
+    window: A (start, end) pair of ISO 8601 timestamps.
+    budget: The number of pages that one `EventHistory` may read in total, because LookupEvents is slow.
+    marks: What scheduled runs stored about the services that had writes in a region. They show in which
+        windows a service was idle, so that those need no search.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +30,7 @@ from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_even
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 
 MAX_PAGES: Final = 200
-"""An hour and the overlap take 125 pages at 5,000 records an hour."""
+"""At 5,000 records an hour, a search of one hour and its overlap with the previous search takes 125 pages."""
 REQUEST_INTERVAL_SECONDS: Final = 1.0
 """Half of the quota of two requests per second per account and region (LookupEvents API reference)."""
 _MAX_NAME_SEARCHES: Final = 15
@@ -47,7 +54,7 @@ class EventHistory:
     Args:
         clients: Clients for the account.
         deadline: No request starts after this `time.monotonic` value.
-        load_marks: Returns what the runs of fleets have read, in any account. Called on first use.
+        load_marks: Returns the marks of all accounts. Called on first use.
     """
 
     def __init__(
@@ -61,7 +68,7 @@ class EventHistory:
         self._load_marks = load_marks
         self._read_windows: dict[str, list[Window]] = defaultdict(list)
         self._records: dict[str, dict[str, Record]] = defaultdict(dict)
-        self._searched: set[tuple[str, Window]] = set()
+        self._name_searches: set[tuple[str, Window]] = set()
         self._error: EventHistoryError | None = None
         self._next_request = 0.0
         self._pages = 0
@@ -128,33 +135,34 @@ class EventHistory:
             EventHistoryError: This or an earlier request failed.
         """
         source = get_event_source(resource_type)
-        home = get_event_region(resource_type, region)
+        service_region = get_event_region(resource_type, region)
         # Cloud Control logs a write to a global service in the caller's region.
-        regions = dict.fromkeys((home, region))
+        regions = dict.fromkeys((service_region, region))
         is_complete = True
-        for place in regions:
-            skipped = list(self._read_windows[place])
-            if marks := self._marks.get(place):
+        for event_region in regions:
+            skipped = list(self._read_windows[event_region])
+            if marks := self._marks.get(event_region):
                 skipped = marks.list_idle_windows(source, skips_latest=skips_latest) + skipped
+            # Newest first, in case the budget runs out.
             for part in reversed(subtract_windows(window, skipped)):
-                if self._collect(place, part, max_pages):
-                    self._read_windows[place].append(part)
+                if self._collect(event_region, part, max_pages):
+                    self._read_windows[event_region].append(part)
                 else:
                     is_complete = False
         if not is_complete:
-            self._search_by_name(home, window, names)
+            self._search_by_name(service_region, window, names)
 
         start, end = window
-        records = [record for place in regions for record in self._records[place].values()]
+        records = [record for event_region in regions for record in self._records[event_region].values()]
         in_window = [record for record in records if start <= record.get("eventTime", start) < end]
         return in_window, is_complete
 
     def _search_by_name(self, region: str, window: Window, names: Iterable[str]) -> None:
         """Read one page for each resource name, beyond the budget."""
         for name in names:
-            if (name, window) not in self._searched and len(self._searched) < _MAX_NAME_SEARCHES:
-                self._searched.add((name, window))
-                self._collect(region, window, self._pages + 1, name)
+            if (name, window) not in self._name_searches and len(self._name_searches) < _MAX_NAME_SEARCHES:
+                self._name_searches.add((name, window))
+                self._collect(region, window, max_pages=self._pages + 1, name=name)
 
     def _collect(self, region: str, window: Window, max_pages: int, name: str = "") -> bool:
         """Keep the records of a search in memory, and return whether it was complete."""

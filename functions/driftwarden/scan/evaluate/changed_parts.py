@@ -97,6 +97,7 @@ def _split(value: _Value) -> list[_Value] | None:
 def _get_field(real: Mapping[str, Any], redacted: Mapping[str, Any], key: str) -> _Value:
     if key in redacted:
         return _Value(real[key], redacted[key], key, key)
+    # Redaction changed the key, so the key itself is a secret.
     return _Value(real[key], MASK, key, MASK)
 
 

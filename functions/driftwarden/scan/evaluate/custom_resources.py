@@ -1,4 +1,9 @@
-"""Find the custom resources that may have made a change. Only their handlers know what they do."""
+"""Find the custom resources that may have made a change. Only their handlers know what they do.
+
+If a custom resource has a bucket's name in its properties, it is a possible author of changes to that bucket,
+its target. It is not named if we know its API calls, as for the CDK's `AwsCustomResource`, and they cannot
+explain a difference.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ from driftwarden.resources.skipped import has_unknown_effects
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.evaluate.mentions import StackNames, list_names
 
-_READ: Final = re.compile(r"(?:admin|batch)?(?:get|list|describe|head)")
+_READ_OPERATION: Final = re.compile(r"(?:admin|batch)?(?:get|list|describe|head)")
 
 
 class CustomResources:
@@ -32,7 +37,9 @@ class CustomResources:
             for name, others in self._authors_by_target.items():
                 if self._context.siblings[name].physical_id == record.physical_id:
                     authors = authors | others
-        names = sorted(name for name, author in authors.items() if not self._is_modeled(author, record))
+        names = sorted(
+            name for name, author in authors.items() if not self._has_known_effects(author, record)
+        )
         if not names:
             return ""
         return f"custom resource {', '.join(names)} names {record.logical_id} and may have made this change"
@@ -49,16 +56,18 @@ class CustomResources:
                     authors[target.logical_id][author.logical_id] = author
         return authors
 
-    def _is_modeled(self, author: ResourceState, record: ResourceState) -> bool:
+    def _has_known_effects(self, author: ResourceState, record: ResourceState) -> bool:
         """Return whether `author` only makes API calls that read, or that the comparison accounts for."""
         context = self._context
         calls = [call for call in list_sdk_calls(context) if call.record.logical_id == author.logical_id]
         if not calls:
             return False
         if all(
-            _READ.match(call.operation) or updates_resource(call, record, context.region) for call in calls
+            _READ_OPERATION.match(call.operation) or updates_resource(call, record, context.region)
+            for call in calls
         ):
             return True
+        # The comparison also expects what the author adds to a list that several resources share.
         return any(
             author in list_owning_siblings(record, context, path) for path in list_shared_lists(record)
         )

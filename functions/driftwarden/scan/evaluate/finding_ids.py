@@ -1,7 +1,11 @@
 """Give the findings of a scan their ids, and select findings by id.
 
-A masked path such as `Tags.***~2` is numbered by position, and a hash of the real key would let a reader test
-guesses. The id of such a finding therefore hashes what a reader sees of it: the value and the severity.
+An id is a hash of the stack, the logical id and the finding's identity, which is normally its path.
+
+A path with a secret key, such as `Tags.***~2`, is numbered by position, so it can later mean another entry. A
+hash of the real key would let a reader test guesses. The identity is then what a reader sees: the path
+without its number, the value and the severity. If the value is masked too, or two findings look the same,
+there is no identity, and the finding cannot be selected by id.
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
         UsageError: An id is short, no finding has it, or its finding has no identity.
     """
     selected = []
+    # Reversed, so that the first of several findings with one id wins.
     by_id = {finding.id: finding for finding in reversed(findings)}
     for text in sorted(set(ids)):
         require_full_id(text)

@@ -1,4 +1,8 @@
-"""Checks a rule of the rule file by itself: whether it can match anything, and the worst it can hide."""
+"""Checks a rule of the rule file by itself: whether it can match anything, and the worst it can hide.
+
+`rule` is an entry of the user's file. A built-in rule gives a finding its default severity, and has an id
+such as `S-ROTATED`. A SeverityRule can name that id in its own `rule` field.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
     names = {name for type_name in types for name in _list_property_names(type_name)}
     names.update(name for record in selected for name in (*record.properties, *record.baseline))
     if any(matches_segment(rule.path[0], name) for name in names):
+        # "" sorts first, so there is a problem only if the path fits none of the types.
         return min(_find_element_problem(type_name, rule.path) for type_name in types)
     if not (_is_literal(rule.resource_type) or _is_literal(rule.logical_id)):
         return ""  # It may be meant for the resources of another stack.
@@ -67,13 +72,14 @@ def rate_rule(rule: FileRule, rules: Iterable[FileRule]) -> SeverityLevel:
     worst = _get_highest(levels)
 
     if isinstance(rule, SeverityRule) and rule.level.is_at_least(worst):
-        return SeverityLevel.LOW
+        return SeverityLevel.LOW  # It can only raise a level.
     if isinstance(rule, IgnoreRule) and worst.is_at_least(rule.max_severity):
-        return rule.max_severity
+        return rule.max_severity  # It hides nothing above this level.
     return worst
 
 
 def _find_worst_built_in_level(path: Path, rule_id: str) -> SeverityLevel:
+    """Assume critical, unless the built-in rule has lower levels or the path is in one of the LABELS."""
     worst = SeverityLevel.CRITICAL
     if rule_id in list_rule_ids() and rule_id != _ADDED_CHILD_RULE:
         worst = _get_highest(item.level for item in _list_severities() if item.rule == rule_id)
@@ -83,7 +89,7 @@ def _find_worst_built_in_level(path: Path, rule_id: str) -> SeverityLevel:
 
 
 def _get_highest(levels: Iterable[SeverityLevel]) -> SeverityLevel:
-    return min(levels, key=lambda level: level.rank)
+    return min(levels, key=lambda level: level.rank)  # The most severe level has the lowest rank.
 
 
 @cache
@@ -112,6 +118,7 @@ def list_coded_severities() -> list[Severity]:
 
 
 def _find_element_problem(type_name: str, path: Path) -> str:
+    """Explain a path such as `Tags[0]` or `Tags.app.example.com` that selects no element, or return ""."""
     prop = get_property(type_name, path[:1])
     if path[1:] and has_elements(prop) and isinstance(path[1], int):
         return f"the elements of {path[0]} have keys, not positions; copy the path from `driftwarden explain`"

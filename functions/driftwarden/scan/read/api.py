@@ -22,7 +22,7 @@ from driftwarden.core.model import (
     UnsupportedResource,
 )
 from driftwarden.core.property_paths import prune
-from driftwarden.resources.cloud_control import SERVICE
+from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL_SERVICE
 from driftwarden.resources.registry import find_parent_type, select_reader
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.read.cloud_control import read_with_cloud_control
@@ -89,6 +89,7 @@ def run_read(context: ReadContext) -> ReadResult:
     else:
         result = _run_reader(context)
 
+    # If we are unsure of the form of the id, "not found" does not prove a deletion.
     if not record.id_verified and _may_be_wrong_id(result, context):
         return UnsupportedResource(
             f"AWS found no {record.resource_type} with this id; it was deleted, or its API uses another id"
@@ -110,7 +111,7 @@ def _run_reader(context: ReadContext) -> ReadResult:
             reason=f"the state records no physical id for {record.logical_id}; {RESTORE_STATE}"
         )
     try:
-        if context.spec.service == SERVICE:
+        if context.spec.service == CLOUD_CONTROL_SERVICE:
             result = read_with_cloud_control(context)
         else:
             result = read_declared_type(context)
@@ -158,6 +159,8 @@ def read_back(
     siblings: Mapping[str, Mapping[str, Any]],
 ) -> dict[str, Any] | None:
     """Read the live CloudFormation properties of one resource.
+
+    Unlike `read_resource`, this takes and returns plain values, and uses the default credentials.
 
     Args:
         resource_type: CloudFormation type, such as `AWS::SQS::Queue`.

@@ -28,7 +28,7 @@ def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:
         ValueUnavailable: The read failed, or the response lacks the attribute.
     """
     reader, path = _select_attribute_reader(record, name)
-    result = run_read(ReadContext(reader, replace(record, observed={}), access, {}))
+    result = run_read(ReadContext(reader, replace(record, observed={}), access, siblings={}))
     if isinstance(result, DeletedResource):
         raise ResourceMissing(f"{record.logical_id} was deleted")
     if not isinstance(result, LiveResource):
@@ -52,6 +52,7 @@ def _select_attribute_reader(record: ResourceState, name: str) -> tuple[Resource
 
 
 def _build_reader(spec: ResourceType, attribute: LiveAttribute) -> ResourceType:
+    """Declare a type with one call and one property, `Value`, which is the attribute."""
     return ResourceType(
         name=spec.name,
         service=spec.service,

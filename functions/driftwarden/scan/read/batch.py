@@ -1,6 +1,9 @@
 """Prefetch responses for many resources with the batch calls that their types declare.
 
 A denied or malformed batch falls back to individual reads, as does any difference (see PrefetchCache).
+
+For example, one `DescribeAlarms` request returns many alarms. Each alarm's cache gets a responder: a function
+that builds the response to that alarm's own request from its item in the batch response.
 """
 
 from __future__ import annotations
@@ -55,7 +58,7 @@ class BatchRequest:
                 for name, item in self._iter_items(page):
                     for batch, prefetched in remaining.pop(name, ()):
                         prefetched.update(_build_responders(batch, item, prefetched))
-                if not remaining or number == self._max_pages:
+                if not remaining or number == self._page_limit:
                     break
         except (BotoCoreError, ClientError, AttributeError, LookupError, TypeError, ValueError) as error:
             log.debug("Batch call %s:%s failed: %r", self.service, self.batch.operation, error)
@@ -76,6 +79,7 @@ class BatchRequest:
     def _iter_items(self, page: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
         """Yield the name of each resource in a page, and its part of the page."""
         if not self.batch.items_path:
+            # The response has no list of items, so all of it applies to every resource.
             yield from ((name, page) for name in self.targets)
             return
         name_source = self.batch.item_name
@@ -86,10 +90,11 @@ class BatchRequest:
                 yield get_path(item, name_source), item
 
     @property
-    def _max_pages(self) -> int:
-        """Page limit for an unfiltered listing; 0 (no limit) for a request by name."""
-        if self.batch.max_names:
-            return 0
+    def _page_limit(self) -> int | None:
+        """Page limit for an unfiltered listing. A request by name has none."""
+        is_request_by_name = bool(self.batch.max_names)
+        if is_request_by_name:
+            return None
         saved_calls = sum(len(targets) for targets in self.targets.values())
         return max(1, saved_calls // _CALLS_PER_PAGE)
 
@@ -106,6 +111,7 @@ def plan_batch_requests(
             if ABSENT in (params, name):
                 continue
             service = batch.service or context.spec.service
+            # Resources share a request if it differs only in their names.
             key = repr((service, batch.operation, params, batch.items_path, context.region))
             if key not in requests:
                 requests[key] = BatchRequest(
@@ -127,7 +133,11 @@ def _split(request: BatchRequest) -> Iterator[BatchRequest]:
 
 
 def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> PrefetchedResponses:
-    """Return the functions that answer one resource's own calls from its item in a batch response."""
+    """Return the functions that answer one resource's own calls from its item in a batch response.
+
+    Without `response_builders`, the resource calls the batch's own operation, and gets a response with only
+    its item. With them, each builder converts the item to the response of another operation.
+    """
     if not batch.response_builders:
         if batch.items_path:
             return {batch.operation: lambda _: {batch.items_path: [item]}}
@@ -139,11 +149,11 @@ def _build_responders(batch: BatchRead, item: Any, prefetched: PrefetchedRespons
             return joined
         return build_response(joined, request)
 
-    # Keep the raw item for batches that join with this one.
     responders = {
         operation: partial(respond, build_response)
         for operation, build_response in batch.response_builders.items()
     }
+    # Also keep the raw item, because `_join_item` can need it for another batch.
     return {batch.operation: lambda _: item, **responders}
 
 
@@ -152,6 +162,7 @@ def _join_item(batch: BatchRead, item: Any, prefetched: PrefetchedResponses) -> 
     for operation, fields in batch.joined_fields.items():
         if operation not in prefetched:
             return ABSENT
+        # This responder ignores the request, and returns the other batch's raw item.
         other = prefetched[operation]({})
         item = {**item, **{name: other[name] for name in fields if name in other}}
     return item

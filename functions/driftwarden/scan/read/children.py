@@ -1,4 +1,8 @@
-"""List the children of a resource, reusing responses and account-wide listings where possible."""
+"""List the children of a resource, reusing responses and account-wide listings where possible.
+
+A child is something that belongs to a resource, such as a subscription of a topic. An account-wide listing
+returns the children of all parents at once, which saves a request for each parent.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +52,7 @@ class AccountListings:
 
 
 def _list_account(listing: AccountListing, call: Call, read: ReadContext) -> Mapping[str, list[Child]] | None:
+    """Index all children by parent. Return None if the listing fails or has too many pages to pay off."""
     parents = sum(record.resource_type == read.record.resource_type for record in read.siblings.values())
     max_pages = parents // _PARENTS_PER_PAGE
     if not max_pages:
@@ -86,8 +91,10 @@ class ChildReadContext(ReadContext):
         super().__init__(
             parent_type.child_spec, parent.record, parent.access, parent.siblings, parent.properties
         )
+        # The paths of the declaration fit the parent's responses only if its own reader made them.
         if parent.spec is parent_type:
             self.responses.update(parent.responses)
+        # Requests can refer to these as `{live.Property}` and `{name}`.
         self.responses.update(live=live, name=parse_resource_name(self.id))
         self._parent_type = parent_type
         self._listings = listings
@@ -95,6 +102,7 @@ class ChildReadContext(ReadContext):
 
     def refresh(self) -> ChildReadContext:
         """Return a context for the same parent that sends every request again."""
+        # The new context takes this as its cache of results.
         self.child_responses = {}
         return ChildReadContext(self._parent_type, self, self.responses["live"])
 
@@ -108,7 +116,11 @@ class ChildReadContext(ReadContext):
         }
 
     def list_children(self, collection: ChildCollection) -> list[Child]:
-        """Return the live children that are not implicit. Raises ReadError if a request fails."""
+        """Return the live children. Raises ReadError if a request fails.
+
+        Implicit children are left out: those that AWS created, that are being deleted, or that are compared
+        as a property of the parent.
+        """
         if collection.list_children:
             listed = collection.list_children(self)
         else:
@@ -119,7 +131,11 @@ class ChildReadContext(ReadContext):
         return list(listed)
 
     def fetch(self, call: Call, **params: Any) -> Any:
-        """Send a call at most once. See `ChildRead.fetch`."""
+        """Return the result of a call, with `params` added to its request. Raises ReadError.
+
+        The first source that has it is used: the parent's own responses (`cached_path`), an equal earlier
+        request, the account-wide listing, and then AWS. A call whose `when` is false returns [].
+        """
         if call.when and not call.when(self):
             return []
         if call.cached_path:

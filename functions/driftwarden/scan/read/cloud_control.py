@@ -32,29 +32,36 @@ _INVALID_IDENTIFIER_CODE: Final = "ValidationException"
 
 
 def read_with_cloud_control(context: ReadContext) -> ReadResult:
-    """Read a resource with Cloud Control or, if that is unsupported, with its type's fallback reader.
+    """Read a resource with Cloud Control, and with its service's own API where the type declares that.
 
-    That reader also confirms a deletion if the identifier was derived from CloudFormation's id.
+    - If the resource is found, the type's `supplement` reads the properties that Cloud Control omits.
+    - If it is unsupported, or its deletion is unconfirmed, the type's `fallback_reader` decides.
     """
     result = _get_resource(context)
     record = context.record
     declaration = get_declaration(record.resource_type)
     if isinstance(result, LiveResource) and declaration and declaration.supplement:
-        extra = _read_with(declaration.supplement, context)
-        if isinstance(extra, LiveResource):
-            return LiveResource({**result.properties, **extra.properties})
-        # Cloud Control has just found the resource, so the supplement's properties are a gap.
-        if extra == DeletedResource():
-            return result
-        return extra
+        return _add_supplement(result, declaration.supplement, context)
 
+    # With a `source_id`, we derived the identifier from CloudFormation's id, so it may be wrong.
     is_unconfirmed_deletion = result == DeletedResource() and bool(record.source_id)
     if not (isinstance(result, UnsupportedResource) or is_unconfirmed_deletion):
         return result
-    parent = find_parent_type(record.resource_type)
-    if parent is None or parent.fallback_reader is None:
+    # Only types that have children declare a fallback reader. This is the resource's own type.
+    parent_type = find_parent_type(record.resource_type)
+    if parent_type is None or parent_type.fallback_reader is None:
         return result
-    return _read_with(parent.fallback_reader, context)
+    return _read_with(parent_type.fallback_reader, context)
+
+
+def _add_supplement(result: LiveResource, supplement: ResourceType, context: ReadContext) -> ReadResult:
+    extra = _read_with(supplement, context)
+    if isinstance(extra, LiveResource):
+        return LiveResource({**result.properties, **extra.properties})
+    if extra == DeletedResource():
+        # Cloud Control has just found the resource, so only the extra properties stay unread.
+        return result
+    return extra
 
 
 def _read_with(spec: ResourceType, context: ReadContext) -> ReadResult:
@@ -69,7 +76,7 @@ def _get_resource(context: ReadContext) -> ReadResult:
     "Not found" means deleted only if the physical id is known to be a Cloud Control identifier.
     """
     resource_type = context.record.resource_type
-    is_identifier = context.record.provisioned_by == "cc-api" and context.record.id_verified
+    has_known_identifier = context.record.provisioned_by == "cc-api" and context.record.id_verified
     if resource_type == NESTED_STACK_TYPE:
         return UnsupportedResource(
             f"Cloud Control returns {resource_type} in a different shape than the template"
@@ -78,8 +85,11 @@ def _get_resource(context: ReadContext) -> ReadResult:
     result = read_declared_type(context)
     spec = get_declaration(resource_type)
     if spec and spec.optional_read and _is_denied(result):
+        # A denial is expected for this type. `optional_read` is the text that says why.
         return UnsupportedResource(spec.optional_read)
-    if not is_identifier and (result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)):
+    if not has_known_identifier and (
+        result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)
+    ):
         return UnsupportedResource(
             f"Cloud Control found no {resource_type}; the recorded id may not be a Cloud Control identifier"
         )
@@ -89,6 +99,7 @@ def _get_resource(context: ReadContext) -> ReadResult:
     if isinstance(result, LiveResource) and _has_deleted_status(context.record, result.properties):
         return DeletedResource()
     if isinstance(result, LiveResource):
+        # The paths in a type's `non_schema_fields` start with this key.
         context.responses["model"] = result.properties
     return result
 

@@ -1,4 +1,9 @@
-"""The state of one resource read, and rate-limited access to AWS."""
+"""The state of one resource read, and rate-limited access to AWS.
+
+A resource type declares its calls with placeholders, as in `{"QueueUrl": "{id}"}`. `ReadContext.fill` expands
+them, `call` sends the request, and `get` looks up a value in the stored responses. The type's first call is
+the main call, and the others are sub-calls.
+"""
 
 from __future__ import annotations
 
@@ -196,7 +201,7 @@ class ReadContext:
         try:
             return read()
         except ReadError as error:
-            if self.allows_partial_read and error.action:
+            if self.allows_partial_read and error.action:  # Only a denial names an IAM action.
                 return error
             raise
 
@@ -213,6 +218,7 @@ class ReadContext:
         return self._fill_text(template)
 
     def _fill_text(self, template: str) -> Any:
+        """Expand a string. If it is a single placeholder, the value keeps its type, such as a list."""
         full_match = _PLACEHOLDER.fullmatch(template)
         if full_match:
             return _unwrap_id(self.get(full_match.group(1)))
@@ -269,6 +275,13 @@ class ReadContext:
         paginate_path: str,
         region: str,
     ) -> Any:
+        """Send a request. For an error response, the first rule that applies decides.
+
+        1. "Not configured" returns ABSENT. If the endpoint lacks the operation, later reads skip it.
+        2. "Not found" means deleted in the main call. In a sub-call, it contradicts the main call.
+        3. Throttling is retried. The rate limiter supplies the delay.
+        4. Anything else, or the last throttled attempt, raises ReadError.
+        """
         declared = self._declared_calls[operation]
         service = declared.service or self.spec.service
         call_region = region or self.region

@@ -43,9 +43,10 @@ class PrefetchCache:
         return response
 
     def fetch_direct(self, request: object, send: Callable[[], Any]) -> Any:
-        """Return AWS's response to a request, and store it so that a second read need not request it again.
+        """Return AWS's response to a request.
 
-        `send` is called unless the request was already sent and `invalidate` has been called.
+        The first read of a resource always calls `send`, and stores the response. The second read, which
+        follows `invalidate`, reuses those responses and sends only the other requests.
         """
         if not self.is_valid:
             for cached_request, cached_response in self._direct:

@@ -98,7 +98,7 @@ BACKGROUND_SHARE: Final = 0.5
 
 
 def get_quota(service: str, operation: str) -> Quota | None:
-    """Return the operation's quota, or None if it is unknown."""
+    """Return the operation's own quota, or else that of its service, or None if neither is known."""
     quota = _BY_OPERATION.get((service, operation)) or _BY_SERVICE.get(service)
     if quota is None and service in _PER_ACTION:
         quota = Quota(operation, *_PER_ACTION[service])
@@ -106,7 +106,7 @@ def get_quota(service: str, operation: str) -> Quota | None:
 
 
 _DEFAULT_QUOTA: Final = Quota("", 1000.0, 1000.0)
-"""Effectively unlimited until the service throttles."""
+"""Effectively unlimited until the service throttles. Without a group, each operation has its own bucket."""
 
 
 class DeadlineExceededError(BotoCoreError):  # type: ignore[misc]

@@ -107,7 +107,11 @@ class ReadScheduler:
     def run_concurrently(
         self, service: str, region: str, calls: Sequence[Callable[[], T]]
     ) -> list[Future[T]]:
-        """Run a job's calls in its own thread and in any free slots; return a future per call."""
+        """Run a job's calls in its own thread and in any free slots; return a future per call.
+
+        Helper jobs take calls from the same queue as this thread. This thread never waits for a helper to
+        start, so a service without a free slot cannot cause a deadlock.
+        """
         futures: list[Future[T]] = [Future() for _ in calls]
         pending = deque(zip(calls, futures, strict=True))
 
@@ -115,7 +119,7 @@ class ReadScheduler:
             while pending:
                 try:
                     call, future = pending.popleft()
-                except IndexError:
+                except IndexError:  # Another thread took the last call.
                     return
                 try:
                     future.set_result(call())

@@ -1,6 +1,12 @@
 """Detect properties that the installed botocore cannot read.
 
 botocore silently drops response fields that its service model lacks. Such a property would look removed.
+
+A shape is botocore's description of a part of a response. Looking one up has three results:
+
+- A Shape: botocore can read the field.
+- ABSENT: the model lacks the field, so it is "unmodeled".
+- None: we cannot tell, so the property is compared as usual.
 """
 
 from __future__ import annotations
@@ -30,18 +36,21 @@ def mark_unmodeled_fields(context: ReadContext, live: Mapping[str, Any]) -> dict
     for name, prop in context.spec.readable_properties.items():
         expected = baseline.get(name)
         value = live.get(name, ABSENT)
-        if expected is None or expected == value or prop.read:
+        has_custom_reader = bool(prop.read)  # It has no response path to look up.
+        if expected is None or expected == value or has_custom_reader:
             continue
-        if value in (ABSENT, prop.empty) and _find_response_shape(context, name) is ABSENT:
+        looks_removed = value in (ABSENT, prop.empty)
+        if looks_removed and _find_response_shape(context, name) is ABSENT:
             marked[name] = UNKNOWN
             context.unmodeled_paths.add((name,))
     return marked
 
 
 def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
-    """Yield a gap for each of `context.unmodeled_paths`.
+    """Yield a gap (a value that was not compared) for each of `context.unmodeled_paths`.
 
-    The locked botocore has every field of the bundled schemas, so an upgrade clears a gap at one of them.
+    The botocore version in our lock file can read every field of our CloudFormation schemas. We therefore
+    advise an upgrade only for a field that those schemas have.
     """
     for path in sorted(context.unmodeled_paths, key=str):
         if get_property_context(context.spec.name, path).is_unknown_field:
@@ -57,7 +66,7 @@ def _find_response_shape(context: ReadContext, name: str) -> Any:
     path = context.spec.get_response_path(name)
     head, _, rest = path.partition(".")
     if head in ("id", "props", "region", "account", "partition"):
-        return None
+        return None  # The value does not come from a response.
     if head in calls:
         call = calls[head]
     else:
@@ -88,6 +97,7 @@ def find_result_shape(context: ReadContext, call: Call, result: Any) -> Any:
         return _descend(output, call.result_path)
     if not isinstance(result, Mapping):
         return None
+    # A function selected the result, so take the structure that has the most of its field names.
     structures = _iter_structures(output, set())
     return max(structures, key=lambda shape: len(shape.members.keys() & result.keys()), default=None)
 

@@ -3,6 +3,9 @@
 Converters move and rename fields, so a property path says little about the response. Instead, a missing
 field is added to each structure of the responses whose model lacks it, and the property is converted again.
 If that restores the field, the reader takes it from a place where botocore drops it.
+
+For example, the template sets `Logging.Format`, and the live `Logging` has no `Format`. If a response with a
+`Format` that botocore would drop converts to the expected value, the field is unreadable, and not removed.
 """
 
 from __future__ import annotations
@@ -42,6 +45,7 @@ def fill_unmodeled_fields(
 
 
 def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
+    """Return `live` with the expected value wherever it looks unset only because botocore drops it."""
     if expected == live or expected in (None, "", [], {}):
         return live
     if isinstance(expected, list) and isinstance(live, list):
@@ -49,7 +53,9 @@ def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
             _fill(context, _find_counterpart(item, expected), item, (*path, index))
             for index, item in enumerate(live)
         ]
-    if live in (ABSENT, False, [], {}) and _is_unmodeled(context, expected, path):
+    # A converter can turn a missing field into False or an empty collection.
+    looks_unset = live in (ABSENT, False, [], {})
+    if looks_unset and _is_unmodeled(context, expected, path):
         context.unmodeled_paths.add(path)
         return expected
 
@@ -62,11 +68,12 @@ def _fill(context: ReadContext, expected: Any, live: Any, path: Path) -> Any:
         name: _fill(context, expected.get(name), fields.get(name, ABSENT), (*path, name))
         for name in {**fields, **expected}
     }
+    # If no field is left, return `live`, so that a missing object does not become {}.
     return {name: value for name, value in filled.items() if value is not ABSENT} or live
 
 
 def _find_counterpart(item: Any, candidates: list[Any]) -> Any:
-    """Return the object that has the most fields in common with `item`, or None."""
+    """Return the object most like `item`, or None if `item` is no object or is already as expected."""
     if not isinstance(item, Mapping) or item in candidates:
         return None
     return max(
@@ -86,7 +93,7 @@ class OfflineContext(ReadContext):
 def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
     """Return whether the expected value appears once the responses have the field that the model lacks."""
     if not (isinstance(path[-1], str) and path[-1].isalnum()):
-        return False
+        return False  # A list index, or a map key such as `my-tag`, is no field of a model.
     try:
         value = read_with_field(context, path, expected, everywhere=False)
     except PROBE_ERRORS:
@@ -95,7 +102,14 @@ def _is_unmodeled(context: ReadContext, expected: Any, path: Path) -> bool:
 
 
 def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhere: bool) -> Any:
-    """Return the property `path[0]` as it is if the responses have the field `path[-1]`."""
+    """Convert a property again, from copies of the responses to which one field was added.
+
+    Args:
+        context: The finished read.
+        path: Starts with the property to return, and ends with the field to add.
+        expected: The value of the added field.
+        everywhere: Also add it to the structures whose model has the field.
+    """
     spec = context.spec
     name = str(path[0])
     field = spec.to_api_name(str(path[-1]))
@@ -111,7 +125,7 @@ def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhe
         shape = find_result_shape(context, call, result)
         probe.responses[key] = _add_field(result, shape, {field: value}, everywhere)
         if callable(call.result_path) and isinstance(result, Mapping) and field not in result:
-            # The function may add this field itself, from another part of the response.
+            # The function may add this field itself, from elsewhere, so remove ours from the top level.
             probe.responses[key] = {name: probe.responses[key][name] for name in result}
     return read_property(name, spec.properties[name], probe)
 

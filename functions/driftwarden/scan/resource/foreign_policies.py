@@ -1,4 +1,8 @@
-"""Check the documents of the managed policies that other stacks attach, since no scanner may watch those."""
+"""Check the documents of the managed policies that other stacks attach, since no scanner may watch those.
+
+If stack B attaches its policy to a role of stack A, the role's extra policy is suppressed as B's (foreign).
+Someone could edit that policy to give the role more access, so the suppression needs an unchanged document.
+"""
 
 from __future__ import annotations
 
@@ -57,8 +61,8 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
         return item
 
     document = _read_document(access, owner.physical_id)
-    answer = check_policy(owner, document, context)
-    if answer.is_yes:
+    is_as_declared = check_policy(owner, document, context)
+    if is_as_declared.is_yes:
         return item
 
     # Imported lazily because most scans find no drift.
@@ -70,7 +74,7 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
     return replace(
         item,
         suppression=None,
-        is_foreign=answer,
+        is_foreign=is_as_declared,
         owner_stack=format_stack_name(owner.stack),
         severity=classify_change(edit, _TYPE),
     )

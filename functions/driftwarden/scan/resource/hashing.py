@@ -121,6 +121,8 @@ class ValueEncoder:
 
         text = dumps(value)
         is_secret = to_json_value(value) != to_json_value(masked) or MASK.encode() in text
+        # A short value is kept if it has no secret or is already a hash, and a short list is encoded by
+        # element. Anything else is hashed whole.
         if len(text) <= MAX_VALUE_BYTES:
             if is_keyed(value) or not is_secret:
                 return map_leaves(value, _encode_plain_leaf)

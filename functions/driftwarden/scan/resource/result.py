@@ -105,6 +105,7 @@ class ResourceScanResult:
     def redact(self, difference: Difference) -> Finding:
         """Return the finding for a difference of this resource."""
         if not difference.revertible:
+            # It may come from a snapshot, so mask its hashes, and check whether it can be restored.
             expected = to_display_value(difference.expected)
             live = to_display_value(difference.live)
             difference = replace(
@@ -114,10 +115,14 @@ class ResourceScanResult:
         return build_finding(difference, own.resolved_baseline or ResolvedBaseline(values={}), own.record)
 
     def may_restore(self, difference: Difference) -> bool:
-        """Return whether a revert may undo a deletion, or a change that only the snapshot shows."""
+        """Return whether a revert may undo a deletion, or a change that only the snapshot shows.
+
+        Such a change must be to a writable property. Each text in its earlier value must be a number, a
+        boolean, empty, an enum value, or a part of the default or the live value.
+        """
         resource_type = self.record.resource_type
         path = difference.path
-        if not path:
+        if not path:  # The whole resource was deleted.
             return find_recreation(resource_type) is not None
 
         prop = get_property(resource_type, path)

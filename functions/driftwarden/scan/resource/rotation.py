@@ -1,4 +1,8 @@
-"""Tell a copy of a secret's earlier version from a value that someone wrote."""
+"""Tell a copy of a secret's earlier version from a value that someone wrote.
+
+A `{{resolve:secretsmanager:...}}` reference copies the secret into the resource during a deploy. After a
+rotation, that copy differs from the secret although nobody edited the resource, so its severity is low.
+"""
 
 from __future__ import annotations
 

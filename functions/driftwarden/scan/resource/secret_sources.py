@@ -2,6 +2,10 @@
 
 A NoEcho value or a manually added password exists only in AWS. A copy of it in a selected resource can be
 masked only if the resource that identifies it as a secret is read too.
+
+Such a resource is a source. Those whose state shows a secret are read before the scan
+(`read_recorded_sources`). The others, and the stacks with the same root stack (relatives), are read
+afterwards, and only if the report has text that could be a secret (`read_other_sources`).
 """
 
 from __future__ import annotations
@@ -61,6 +65,7 @@ def list_relatives(state: StackState) -> Mapping[StackRef, Callable[[], StackSta
 def read_relatives(scanner: ResourceScanner) -> None:
     """Register the live secrets of the stacks with the same root stack, once per redactor."""
     ref = scanner.state.ref
+    # The redactor remembers where it has already collected secrets.
     sources = scanner.resolver.redactor.sources
     if ("live", ref.root) in sources:
         return

@@ -32,6 +32,7 @@ def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:
     ]
     explained = [*(gap.path for gap in gaps), *context.unmodeled_paths]
     for path, leaf in iter_leaves(live):
+        # Any other UNKNOWN outside a list is a value that AWS could not decrypt for the caller.
         if leaf is UNKNOWN and int not in map(type, path) and not is_within(path, explained):
             reason = join_advice(
                 f"AWS withheld {format_path(path)}: grant kms:Decrypt on the key that encrypts it",

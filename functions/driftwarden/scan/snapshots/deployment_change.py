@@ -11,10 +11,13 @@ Terms:
     capture: The live values that were recorded after a deploy, and that later scans expect. cdkd captures
         some properties in its state (`record.observed`), and the scanner the others. `old.observed` and
         `new.observed` have the undeclared values of both.
-    reset: The deploy changed the declaration of a property, or of one that it derives from, as `CodeSha256`
-        does from `Code`. That explains a new value.
-    part: A piece of a property that a deploy can change alone, such as one environment variable. If a reset
-        property has parts, only the changed parts are explained.
+    affected: The deploy changed the declaration of a property, or of one that it derives from, as
+        `CodeSha256` does from `Code`. That explains a new value.
+    partly affected: The property has parts that a deploy can change alone, such as environment variables.
+        Only the changed parts are explained.
+    rewritten: The deploy removed an affected property or replaced it whole, as it does with code. That
+        explains a new value even where a finding is open.
+    open finding: An edit that an earlier scan reported, and that has not ended.
 """
 
 from __future__ import annotations
@@ -71,17 +74,17 @@ class DeploymentChange:
         redeclared = _find_changed_keys(old.declarations, new.declarations)
         derived = {name for name, sources in spec.derived_from.items() if redeclared.intersection(sources)}
         aliases = {alias for name in redeclared for alias in get_aliases(resource_type, name)}
-        self._reset = redeclared.union(derived, aliases)
+        self._affected_names = redeclared.union(derived, aliases)
 
         # `parts` is keyed by the digest of a path.
         self._changed_parts = _find_changed_keys(old.parts, new.parts)
         whole = derived.union(spec.reset_whole)
-        self._partly_reset = {name for name in redeclared - whole if digest_value([name]) in new.parts}
+        self._partly_affected_names = {
+            name for name in redeclared - whole if digest_value([name]) in new.parts
+        }
 
-        # The deploy wrote these values, so they end even a finding that is open.
         no_longer_declared = old.declarations.keys() - new.declarations.keys()
-        # The deploy removed these properties or replaced them whole, as it does with code.
-        self._rewritten = no_longer_declared | derived.intersection(spec.non_schema_fields)
+        self._rewritten_names = no_longer_declared | derived.intersection(spec.non_schema_fields)
 
     def apply(self, result: ResourceScanResult, context: ComparisonContext) -> DeploymentSnapshot:
         """Return the new deployment, with the earlier values that the deploy does not explain.
@@ -96,9 +99,10 @@ class DeploymentChange:
         cdkd_paths = [path for path in differing if not self._is_captured_by_scanner(path)]
         cdkd_paths += self._list_removed()
 
-        # 1. Keep the earlier values that the deploy did not set.
-        scanner_values = dict(self._iter_unexplained(scanner_paths, ()))
-        cdkd_values = dict(self._iter_unexplained(cdkd_paths, template_paths))
+        # 1. Keep the earlier values that the deploy did not set. A scan cannot correct cdkd's own capture, so
+        # `absorbed_paths` tells later scans where to override it.
+        scanner_values = dict(self._iter_unexplained(scanner_paths, skipped=()))
+        cdkd_values = dict(self._iter_unexplained(cdkd_paths, skipped=template_paths))
         absorbed = self._find_absorbed(cdkd_values, context)
         observed = self._new.observed
         for path, value in (scanner_values | absorbed).items():
@@ -111,7 +115,9 @@ class DeploymentChange:
 
         # A field that AWS introduced after this date is no edit. The date moves only with an update.
         schema_date = self._old.schema_date
-        if self._reset or self._old.deployed_at != self._new.deployed_at:  # This resource was updated.
+        if (
+            self._affected_names or self._old.deployed_at != self._new.deployed_at
+        ):  # This resource was updated.
             schema_date = self._new.schema_date
         return self._new.model_copy(
             update={
@@ -150,6 +156,7 @@ class DeploymentChange:
         """
         resource_type = self._record.resource_type
         paths = []
+        # Both captures before hashing: cdkd's values, and the live ones for the other properties.
         record = replace(self._record, observed={**(result.live or {}), **(self._record.observed or {})})
         encoder = replace(self._encoder, record=record)
         for finding in self._open_findings:
@@ -164,10 +171,7 @@ class DeploymentChange:
             if not self._is_declared(path):
                 value = exclude_open_finding(finding, captured, encoder)
             elif self._is_captured_by_scanner(path):
-                earlier = get_element(resource_type, self._old.observed, path)
-                declared = encoder.encode_value(path, get_element(resource_type, record.properties, path))
-                if earlier is ABSENT:
-                    earlier = declared
+                earlier = self._get_earlier_element(path, encoder)
                 value = restore_open_elements(finding, captured, earlier, encoder)
             else:
                 continue  # The scan checks cdkd's capture of a declared value against the template.
@@ -179,33 +183,42 @@ class DeploymentChange:
                     paths.append(path)
         return observed, paths
 
+    def _get_earlier_element(self, path: Path, encoder: ValueEncoder) -> Any:
+        """Return the old capture's value, or else the template's. The path can name a list element by key."""
+        resource_type = self._record.resource_type
+        earlier = get_element(resource_type, self._old.observed, path)
+        declared = encoder.encode_value(path, get_element(resource_type, self._record.properties, path))
+        if earlier is ABSENT:
+            return declared
+        return earlier
+
     def _is_captured_by_scanner(self, path: Path) -> bool:
         """Return whether the scanner, rather than cdkd, captures a path."""
         return path[0] not in (self._record.observed or ())
 
-    def _is_open(self, path: Path) -> bool:
+    def _has_open_finding(self, path: Path) -> bool:
         return overlaps(path, self._open_paths)
 
     def _is_declared(self, path: Path) -> bool:
         return get_element(self._record.resource_type, self._record.properties, path) is not ABSENT
 
-    def _is_reset(self, path: Path) -> bool:
+    def _is_affected(self, path: Path) -> bool:
         """Return whether a changed declaration explains a new value at a path.
 
         For an open finding, a change elsewhere in its property is not enough. The template must declare the
         path itself, or the deploy must have rewritten the whole property.
         """
-        if path[0] not in self._reset:
+        if path[0] not in self._affected_names:
             return False
-        return path[0] in self._rewritten or self._is_declared(path) or not self._is_open(path)
+        return path[0] in self._rewritten_names or self._is_declared(path) or not self._has_open_finding(path)
 
     def _is_part_unchanged(self, path: Path) -> bool:
-        """Return whether a path is in a reset property, but in none of the parts that changed."""
+        """Return whether a path is in an affected property, but in none of the parts that changed."""
         prefixes = (digest_value(path[: depth + 1]) for depth in range(len(path)))
-        return path[0] in self._partly_reset and self._changed_parts.isdisjoint(prefixes)
+        return path[0] in self._partly_affected_names and self._changed_parts.isdisjoint(prefixes)
 
     def _keep_unchanged_parts(self, path: Path, earlier: Any) -> Any:
-        """Return the captured value at a reset path, with `earlier` where the declaration did not change.
+        """Return the captured value at an affected path, with `earlier` where the declaration did not change.
 
         Removals are trusted, because a deploy can overwrite the whole property.
         """
@@ -242,7 +255,7 @@ class DeploymentChange:
         for path in paths:
             is_in_both = ABSENT not in (get_value(old, path), get_value(new, path))
             has_same_format = is_in_both and path[0] not in converted and not self._is_declared(path)
-            if has_same_format or self._is_open(path):
+            if has_same_format or self._has_open_finding(path):
                 comparable.append(path)
         return comparable
 
@@ -262,7 +275,7 @@ class DeploymentChange:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
         for path in paths:
             value = self._get_earlier_value(path)
-            if self._is_reset(path):
+            if self._is_affected(path):
                 value = self._keep_unchanged_parts(path, value)
             if value != get_value(self._new.observed, path) and not overlaps(path, skipped):
                 yield path, value
@@ -290,7 +303,11 @@ class DeploymentChange:
         if value is ABSENT or not value:
             return value
         is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
-        if not is_set_by_other_resources or self._is_captured_by_scanner(path) or self._is_open(path):
+        if (
+            not is_set_by_other_resources
+            or self._is_captured_by_scanner(path)
+            or self._has_open_finding(path)
+        ):
             return value
 
         # The deploy may have changed or deleted the resource that attached the earlier value, so expect

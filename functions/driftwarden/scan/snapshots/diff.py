@@ -1,10 +1,12 @@
 """Compares a resource with its snapshot from earlier scans, and builds the next snapshot.
 
 The results that come in were already compared with the template. This adds the changes that only an earlier
-read can show, such as an edit of a timeout that the template omits.
+read can show, such as an edit of a timeout that the template omits. `diff_all` runs `diff` for each resource,
+checks the code of all functions together, and then runs `_finish` for each resource.
 
 Terms:
     capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
+    acceptance: An operator's approval of an edit, which suppresses its finding.
     absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
     hidden value: A declared value that we cannot resolve, such as a NoEcho parameter. Its hash is compared.
     side effect: An undeclared value that a deploy changed. It is suppressed at first, and enters the capture
@@ -89,14 +91,14 @@ class SnapshotDiffer:
         """Apply `diff` to each result, and check the functions' code. `stored` is keyed by logical id."""
         diffs = [_run_step(self.diff, result, stored.get(result.record.logical_id)) for result in results]
 
-        watched = set()
+        watched_functions = set()
         for result, new in diffs:
             old = stored.get(result.record.logical_id)
             seen_by_next_scan = new if self.is_scanner else old
             if self._watches_code(result, seen_by_next_scan):
-                watched.add(result.record.logical_id)
+                watched_functions.add(result.record.logical_id)
         checks = {name: snapshot.code for name, snapshot in stored.items()}
-        verified = verify_code(self.scanner, [result for result, _ in diffs], checks, watched)
+        verified = verify_code(self.scanner, [result for result, _ in diffs], checks, watched_functions)
 
         finished = []
         for result, (_, new) in zip(verified, diffs, strict=True):
@@ -141,8 +143,8 @@ class SnapshotDiffer:
     ) -> tuple[ResourceScanResult, ResourceSnapshot]:
         """Scanners cannot edit the acceptances, so the snapshot records which ones ended."""
         ended = deployment.ended_acceptances
-        sees_all = self.scanner.state.is_stable and self.scanner.policy.undeclared != "ignore"
-        if result.live is not None and sees_all:
+        sees_all_changes = self.scanner.state.is_stable and self.scanner.policy.undeclared != "ignore"
+        if result.live is not None and sees_all_changes:
             ended = tuple(dict.fromkeys((*ended, *iter_ended(self.scanner.state, result))))
         deployment = deployment.model_copy(update={"ended_acceptances": ended})
         snapshot = snapshot.model_copy(update={"deployment": deployment})
@@ -151,10 +153,10 @@ class SnapshotDiffer:
     def diff(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
         """Return the result with the changes since the snapshot, and the snapshot to store.
 
-        Values stay as captured, so a change is reported for as long as it persists. The resource is read
-        again if cdkd's capture absorbed an edit, or to confirm a change in a batch response.
+        `stored` is never modified, and is returned if this read must not replace it. `snapshot` is its
+        successor. Values stay as captured, so a change is reported for as long as it persists.
         """
-        if result.resolved_baseline is None:
+        if result.resolved_baseline is None:  # Nothing was compared.
             return self._diff_unread(result, stored)
         record = self.scanner.state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
@@ -162,16 +164,17 @@ class SnapshotDiffer:
         # 1. Decide which values to expect.
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
         open_paths = self.findings.list_live_paths(result)
+        # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
-        corrected = restore_absorbed(deployment, absorbed, result, encoder)
-        snapshot, corrected = follow_stack_tags(snapshot, corrected, result.live or {})
-        expected = replace(corrected, schema_date=deployment.schema_date)
+        corrected_record = restore_absorbed(deployment, absorbed, result, encoder)
+        snapshot, corrected_record = follow_stack_tags(snapshot, corrected_record, result.live or {})
+        expected = replace(corrected_record, schema_date=deployment.schema_date)
 
         # 2. Scan the resource again if the first scan expected other values, or may be outdated.
         captured = deployment.observed or {}
         capture = CaptureComparison(captured, expected, result, encoder, self.scanner.context)
-        if self._needs_rescan(result, deployment, capture) or corrected != record:
+        if self._needs_rescan(result, deployment, capture) or corrected_record != record:
             result = self.scanner.scan_resource(expected)
             if result.live is None:
                 return result, stored
@@ -187,6 +190,7 @@ class SnapshotDiffer:
             # After a deployment, `capture` has parts of this read, which prove nothing about it.
             result = replace(result, decisions=(*result.decisions, *capture.iter_decisions(earlier.observed)))
         if not self._is_deployed_as_declared(record):
+            # The deploy is running or has failed, so these values must not become expected.
             return result, stored or self._create_snapshot()
 
         # 4. Build the next snapshot. It adopts the confirmed side effects of a deploy.
@@ -198,7 +202,7 @@ class SnapshotDiffer:
         for item in confirmed:
             observed = replace_captured(observed, item.path, item.live, encoder)
         unresolved = tracker.entries
-        if contains_unknown(result.live):  # An entry can be for a value that was not read.
+        if contains_unknown(result.live):  # Some values were not read, so keep their stored hashes.
             unresolved = snapshot.unresolved | unresolved
             policies = snapshot.foreign_policies | policies
         return result, snapshot.model_copy(
@@ -253,8 +257,8 @@ class SnapshotDiffer:
         changes = [item for item in result.differences if item in result.snapshot_changes]
         # Side effects are stored with their paths, so one with a secret in its path stays drift.
         changes = [item for item in changes if result.mask_path(item) == item.path]
-        known = []
-        new = []
+        known = []  # Side effects that an earlier scan suppressed.
+        new = []  # Changes that first appear after a deploy.
         for item in changes:
             if stored and record_open_finding(item.path, item, encoder) in stored.changes:
                 known.append(item)

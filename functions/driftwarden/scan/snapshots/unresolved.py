@@ -6,26 +6,33 @@ S3 object can become hidden at any time, so it is hashed while known.
 
 The first value that a scan reads is expected. Another one is adopted only after a deploy that updated the
 resource, and only if it is not critical and not the value of an open finding.
+
+For example, three scans read A, B and B. The path's entry keeps the hash of A as `expected`, and has that of
+B as `last_seen`. B stays a finding even after a deploy, because it was live before. A value C that first
+appears after an update of the resource is adopted.
+
+Terms:
+    adopt: Make the live value the expected one.
+    revision: A digest that changes with an update of this resource, and not with every deploy of its stack.
+    offline record: The resource's declaration without the values that were looked up in AWS.
+    watched: A hash is stored for the path, so the next scan will notice an edit.
+    unverified: There was a deploy since the expected value was seen, so the change may not be an edit.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import takewhile
-from typing import Any, NamedTuple
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import get_element, index_elements
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ResourceResult, Source
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Path, Properties
 from driftwarden.core.policy_copies import is_in_document
-from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import get_declaration, get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
@@ -33,27 +40,16 @@ from driftwarden.scan.resource.policy_copies import assign_target, isolate_copy
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.capture import is_externally_managed
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
+from driftwarden.scan.snapshots.hidden_values import (
+    HiddenValue,
+    has_live_value,
+    index_hidden_values,
+    is_removed,
+)
 from driftwarden.secrets import MASK, OfflineResolver, resolve_baseline
 from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
 from driftwarden.secrets.resolve import get_record_tokens
-
-
-class _HiddenValue(NamedTuple):
-    """The declared and the live value at a path.
-
-    Attributes:
-        change: Both values. The expected one contains UNKNOWN.
-        matched: The live scalars in the fields that are unknown.
-        parts: Those that no known element of the same list declares, such as another policy statement.
-
-    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `matched` is both and `parts` is "b".
-    """
-
-    change: Difference
-    matched: list[str]
-    parts: list[str]
 
 
 class UnresolvedValueTracker:
@@ -91,7 +87,14 @@ class UnresolvedValueTracker:
         """Return a difference for each hidden value that is neither expected nor adopted."""
         if not result.copies:
             return self._compare_values(result)
-        # All copies of a policy have the same expected values. An intact one supplies the hashes to store.
+        return self._compare_copies(result)
+
+    def _compare_copies(self, result: ResourceScanResult) -> list[Difference]:
+        """Compare a policy that has a copy in each of several targets, such as roles.
+
+        All copies have the same expected values. One copy, unedited if possible, supplies the hashes to
+        store, and each is then compared with those. A difference outside the document has the target "".
+        """
         edited = {item.target for item in result.differences}
         source = min(result.copies, key=lambda target: target in edited)
         reported = tuple(item for item in result.differences if item.target in ("", source))
@@ -114,7 +117,7 @@ class UnresolvedValueTracker:
         reported = [item.path for item in result.differences]
         found = []
         keys = {path: digest_value(result.mask_path(Difference(path=path))) for path in tracked}
-        unclaimed = self._stored.keys() - keys.values()
+        unmatched_keys = self._stored.keys() - keys.values()
 
         for path, value in tracked.items():
             key = keys[path]
@@ -122,14 +125,14 @@ class UnresolvedValueTracker:
             if old := self._stored.get(key):
                 self.entries[key] = old
             if overlaps(path, reported):
-                if old or (live is ABSENT and unclaimed):
-                    # The hashes of the values inside a missing object have other keys.
-                    self._keep(self._stored.keys() & {key, *unclaimed})
+                if old or (live is ABSENT and unmatched_keys):
+                    # Values inside a missing object have other keys, so keep the unmatched ones too.
+                    self._keep_hashes(self._stored.keys() & {key, *unmatched_keys})
                     self.hashed_paths.append(path)
-            elif _has_live_value(value) or (old and _is_removed(value, result)):
+            elif has_live_value(value) or (old and is_removed(value, result)):
                 if old and self._should_adopt(old, value, result, is_known=not overlaps(path, unknown)):
-                    old = None
-                if difference := self._track(key, old, value):
+                    old = None  # Start again, as if this were the first scan.
+                if difference := self._record_and_compare(key, old, value):
                     found.append(difference)
             self._is_watched.setdefault(path, path in self.hashed_paths)
         return found
@@ -162,8 +165,8 @@ class UnresolvedValueTracker:
         return digest_revision(self._record)
 
     def _index_tracked(
-        self, result: ResourceScanResult, unknown: dict[Path, _HiddenValue]
-    ) -> dict[Path, _HiddenValue]:
+        self, result: ResourceScanResult, unknown: dict[Path, HiddenValue]
+    ) -> dict[Path, HiddenValue]:
         """Add the values that are known now, but would not be without a request to AWS."""
         tracked = unknown
         if self._record.without_lookups or get_record_tokens(self._record):
@@ -175,34 +178,32 @@ class UnresolvedValueTracker:
         if spec is None:
             return tracked
         declared = self._record.properties
+        # A definition in S3 supplies properties (`targets`), and its object can become unreadable.
         for expansion in spec.expansions:
             if not declared.keys().isdisjoint(expansion.s3_sources):
                 defined = {name: UNKNOWN for name in expansion.targets if name not in declared}
                 tracked = self._index_unresolved(result, defined) | tracked
         return tracked
 
-    def _index_unresolved(self, result: ResourceScanResult, values: Properties) -> dict[Path, _HiddenValue]:
+    def _index_unresolved(self, result: ResourceScanResult, values: Properties) -> dict[Path, HiddenValue]:
         """Return the live value at each path where `values` is unknown."""
         if not contains_unknown(values):
             return {}
         differ = ResourceDiffer.from_record(result.record, values, self._scanner.context)
-        found = {}
-        for path, expected, live in _iter_unresolved(differ, differ.root, values, result.live):
-            matched = set(_iter_matched(expected, live))
-            declared = set(_iter_matched(expected, expected))
-            change = Difference(path=path, expected=expected, live=live)
-            found[path] = _HiddenValue(change, sorted(matched), sorted(matched - declared))
-        return found
+        return index_hidden_values(differ, values, result.live)
 
-    def _keep(self, keys: set[str]) -> None:
+    def _keep_hashes(self, keys: set[str]) -> None:
         """Keep uncompared hashes. Update their revision, so that a past deploy explains no later value."""
         update = {"revision": self._revision}
         self.entries |= {key: self._stored[key].model_copy(update=update) for key in sorted(keys)}
 
     def _should_adopt(
-        self, old: UnresolvedSnapshot, value: _HiddenValue, result: ResourceScanResult, *, is_known: bool
+        self, old: UnresolvedSnapshot, value: HiddenValue, result: ResourceScanResult, *, is_known: bool
     ) -> bool:
-        """Return whether the live value takes the place of the expected one."""
+        """Return whether the live value becomes the expected one. The first rule that applies decides.
+
+        `is_known` means that this scan could resolve the declared value.
+        """
         path = value.change.path
         if self._matches(old.expected, value):
             return False
@@ -218,7 +219,7 @@ class UnresolvedValueTracker:
         is_updated = old.deployed_at != self._deployed_at and old.revision != self._revision
         return is_updated and not DifferenceRater(self._scanner).is_critical(result, value.change)
 
-    def _matches(self, stored: str, value: _HiddenValue) -> bool:
+    def _matches(self, stored: str, value: HiddenValue) -> bool:
         """Return whether a stored hash is that of the live value.
 
         It was computed from `parts`. A template can later declare one of those, so also try `matched`.
@@ -229,7 +230,9 @@ class UnresolvedValueTracker:
         """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
         return sum(n for name, n in get_read_formats(self._record).items() if name in (path[0], "*"))
 
-    def _track(self, key: str, old: UnresolvedSnapshot | None, value: _HiddenValue) -> Difference | None:
+    def _record_and_compare(
+        self, key: str, old: UnresolvedSnapshot | None, value: HiddenValue
+    ) -> Difference | None:
         """Store the hash of a value under `key`. Return a difference if `old` expects another value."""
         path = value.change.path
         live = value.change.live
@@ -240,10 +243,10 @@ class UnresolvedValueTracker:
             encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
         is_secret = encoder.is_secret(path, live)
         if (current := encoder.hash(value.parts, is_secret=is_secret)) is None:
-            return None
+            return None  # A secret cannot be hashed without a key.
         self._is_watched[path] = True
         if not old and overlaps(path, self._open_paths):
-            return None  # The finding has a hash of the value.
+            return None  # The value is a reported edit, so it must not become the expected one.
 
         entry = UnresolvedSnapshot(
             expected=current,
@@ -281,82 +284,3 @@ class UnresolvedValueTracker:
             is_unverified=is_unverified,
             unhashed=value.change,
         )
-
-
-def _has_live_value(value: _HiddenValue) -> bool:
-    return value.change.live is not ABSENT and not contains_unknown(value.change.live)
-
-
-def _is_removed(value: _HiddenValue, result: ResourceScanResult) -> bool:
-    """Return whether a complete read lacks the value.
-
-    The comparison with the template accepts that, because an unknown value may be empty or `AWS::NoValue`.
-    """
-    change = value.change
-    if contains_unknown(get_value(result.live, change.path[:1])):
-        return False
-    return change.expected is UNKNOWN and change.live is ABSENT
-
-
-def _iter_unresolved(
-    differ: ResourceDiffer, prop: PropertyContext, expected: Any, live: Any
-) -> Iterator[tuple[Path, Any, Any]]:
-    """Yield (path, expected, live) at the deepest addressable paths that contain an unknown value."""
-    if (
-        not contains_unknown(expected)
-        or prop.never_read_back
-        or not is_editable(prop.rules.schema.name, prop.schema_path)
-    ):
-        return
-    if isinstance(expected, Mapping) and isinstance(live, Mapping):
-        for name, value in expected.items():
-            yield from _iter_unresolved(differ, prop.get_child(name), value, live.get(name, ABSENT))
-    elif (elements := index_elements(prop, expected)) is not None:
-        yield from _iter_elements(differ, prop, elements, index_elements(prop, live) or {})
-    elif not is_externally_managed(prop):
-        yield prop.path, expected, live
-
-
-def _iter_elements(
-    differ: ResourceDiffer, prop: PropertyContext, expected: Mapping[str, Any], live: Mapping[str, Any]
-) -> Iterator[tuple[Path, Any, Any]]:
-    """Leave out the live elements that other resources attach, because they change independently."""
-    for key, item in expected.items():
-        if MASK not in key and contains_unknown(item):
-            yield (*prop.path, key), item, live.get(key, ABSENT)
-
-    # An element with an unknown key is found by its other fields.
-    unnamed = [item for key, item in expected.items() if MASK in key]
-    if not unnamed:
-        return
-    extra = [item for key, item in live.items() if key not in expected]
-    matches = [
-        item
-        for item in differ.remove_sibling_values(prop, [], extra)
-        if any(differ.is_equivalent(prop.element, declared, item) for declared in unnamed)
-    ]
-    if len(matches) == len(unnamed):
-        yield prop.path, unnamed, matches
-    else:
-        yield prop.path, unnamed, ABSENT
-
-
-def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
-    """Yield the live scalars in the fields that are unknown, so that order and new defaults do not count."""
-    if live is ABSENT or not contains_unknown(expected):
-        return
-    live = try_parse_json(live)
-    if isinstance(live, list):
-        for item in live:
-            yield from _iter_matched(expected, item)
-    elif isinstance(expected, list):
-        for item in expected:
-            yield from _iter_matched(item, live)
-    elif isinstance(live, Mapping):
-        for name, item in live.items():
-            inner: Any = UNKNOWN
-            if isinstance(expected, Mapping):
-                inner = expected.get(name)
-            yield from (f"{name}={text}" for text in _iter_matched(inner, item))
-    else:
-        yield str(live)

@@ -62,6 +62,7 @@ def match_writes(
         for resource in stack.resources:
             if (resource.source, resource.region) != origin or not resource.is_named(names):
                 continue
+            # An event that names only a parent starts a scan, but does not show who edited this resource.
             own_event = None
             if resource.is_own_name(names):
                 own_event = event

@@ -1,6 +1,10 @@
 """An index of the identifiers that CloudTrail events may use for a stack's resources.
 
 Identifiers are hashed so that physical ids never leave the scanner.
+
+A resource has several names, such as its id and its ARN. Each is stored as a set of hashed parts, and an
+event matches if it mentions all parts of one name. For example, the id `api1|stage1` needs both `api1` and
+`stage1`. A resource also has its parents' names, because a write to a queue can change the queue's policy.
 """
 
 from __future__ import annotations
@@ -175,7 +179,10 @@ def _hash_own_names(record: ResourceState) -> Iterator[HashedName]:
 
 
 def _hash_unique_parts(record: ResourceState) -> Iterator[HashedName]:
-    """A request can omit the other parts of an id, or have them as numbers, as with a rule's ports."""
+    """Hash each part of an id that is unique alone, such as an ARN.
+
+    A request can omit the other parts, or have them as numbers, as with a rule's ports.
+    """
     for part in re.split(r"[|,]", record.physical_id):
         if classify_id(part) in _UNIQUE_ID_FORMS:
             yield from map(_hash_name, get_resource_names(part))
