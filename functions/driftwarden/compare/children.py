@@ -6,6 +6,9 @@ declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subsc
 A `declaration` (`DeclaredBy`) describes one type of owner. Its `parent` is the property that names the
 parent, such as `TopicArn`. Its `keys` identify the children that an owner declares, and `child_key` is the
 live field to match them with. A value is *hidden* if it is secret or unresolved.
+
+If `declaration.parent` is empty, every resource of that type is a possible owner. If `collection.identity`
+is empty, the child has no identifying fields, as with the only policy of a bucket.
 """
 
 from __future__ import annotations
@@ -38,6 +41,8 @@ _MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
 """A mask with or without a fingerprint: `***` or `*** (#1f3a)`."""
 _REGIONAL_ARN: Final = re.compile(r"arn:[^:]+:[^:]+:(?P<region>[^:]+):")
 """The start of an ARN that has a region: `arn:aws:sns:eu-west-1:`."""
+_CDK_PHYSICAL_ID: Final = "PHYSICAL:RESOURCEID:"
+"""The placeholder that CDK's `AwsCustomResource` replaces with its physical id during a deploy."""
 _ONLY_CHILD_KEY: Final = ""
 """The key of a child that has no identifying fields, such as a bucket's policy."""
 
@@ -74,7 +79,7 @@ class ChildMatcher:
         owners: list[ResourceState | None] = [None] * len(children)
         for declaration in self._collection.declared_by:
             if creates := declaration.creates:
-                for record in self._find_records(declaration):
+                for record in self._find_possible_owners(declaration):
                     _assign_owner(record, partial(creates, record), children, owners)
             else:
                 self._assign_owners_by_key(declaration, children, owners)
@@ -91,7 +96,7 @@ class ChildMatcher:
     ) -> None:
         """Fill the empty entries of `owners` with the resources that declare those children's keys."""
         by_key: dict[str, ResourceState] = {}
-        for record in self._find_records(declaration):
+        for record in self._find_possible_owners(declaration):
             if self._collection.identity:
                 for key in _list_keys(declaration, record):
                     by_key[key] = record
@@ -112,7 +117,7 @@ class ChildMatcher:
         owners = list(filter(None, self.find_declarations(children)))
         missing = []
         for declaration in self._collection.declared_by:
-            for record in self._find_records(declaration):
+            for record in self._find_possible_owners(declaration):
                 if record in owners or not any(_list_keys(declaration, record)):
                     continue
                 if declaration.parent or self._mentions(record.properties, self._names):
@@ -120,7 +125,11 @@ class ChildMatcher:
         return missing
 
     def find_uncertain(self, children: Sequence[Child]) -> list[bool]:
-        """Return for each child whether a resource with an unknown target or key may declare it."""
+        """Return for each child whether a resource with an unknown target or key may declare it.
+
+        The target is the parent that the resource names. For example, a subscription with a secret
+        `TopicArn` may belong to this topic, so the live child with its key is uncertain.
+        """
         collection = self._collection
         uncertain = [False] * len(children)
         for declaration in collection.declared_by:
@@ -131,6 +140,7 @@ class ChildMatcher:
             for index, child in enumerate(children):
                 names = {collection.identify(child, declaration.child_key)}
                 if declaration.child_key == "Arn":
+                    # An owner whose id was not translated to an ARN may have the child's name as its key.
                     names.add(collection.identify(child))
                 uncertain[index] |= matches_any or not keys.isdisjoint(names)
         for call in find_sdk_calls(self._resources, collection.created_by):
@@ -147,17 +157,21 @@ class ChildMatcher:
             is_target_hidden = False
             if declaration.parent:
                 is_target_hidden = is_hidden(get_path(record.properties, declaration.parent))
-            if is_target_hidden or self._targets_parent(declaration, record):
-                declared = list(_list_keys(declaration, record))
-                keys.update(key for key in declared if is_target_hidden or has_unknown(key))
-                if record.id_error and declaration.child_key == "Arn":
-                    # The id was not translated, so it can be the child's name instead of its ARN.
-                    keys.update(declared)
-                if record.physical_id == "***" or (record.id_error and is_hidden(declared)):
-                    keys.add(format_unknown(record.logical_id))
+            if not (is_target_hidden or self._targets_parent(declaration, record)):
+                continue
+
+            declared = list(_list_keys(declaration, record))
+            keys.update(key for key in declared if is_target_hidden or has_unknown(key))
+            if record.id_error and declaration.child_key == "Arn":
+                # The id was not translated, so it can be the child's name instead of its ARN.
+                keys.update(declared)
+            is_id_masked = record.physical_id == "***"
+            if is_id_masked or (record.id_error and is_hidden(declared)):
+                # Nothing tells which child this resource declares, so it may be any of them.
+                keys.add(format_unknown(record.logical_id))
         return keys
 
-    def _find_records(self, declaration: DeclaredBy) -> list[ResourceState]:
+    def _find_possible_owners(self, declaration: DeclaredBy) -> list[ResourceState]:
         records = self._resources.find_by_type(declaration.resource_type)
         return [record for record in records if self._targets_parent(declaration, record)]
 
@@ -219,6 +233,11 @@ def list_parent_names(parent: ResourceState) -> set[str]:
 
 
 def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
+    """Return the keys of the children that a resource declares.
+
+    `declaration.keys` is a function or a property name. Without it, the key is the last part of the
+    physical id: `prod` in `a1b2c3|prod`.
+    """
     if callable(declaration.keys):
         return declaration.keys(record)
     if declaration.keys:
@@ -244,7 +263,15 @@ def check_values(declarations: Iterable[DeclaredBy], properties: Properties, chi
 
 
 def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:
-    """Return whether a request describes this child. Nothing else compares it, so its content counts too."""
+    """Return whether the request of a custom resource's SDK call describes this child.
+
+    Nothing else compares such a child, so its content counts too. The first case that applies decides:
+    1. A policy must match a policy in the request.
+    2. A child whose listed values contradict the request does not match.
+    3. A child matches if it has no identity, or if the request contains all parts of it.
+    4. The scalar fields that both have must be equal. Those that hold one of the parent's `names` do not
+       count, and at least one must remain.
+    """
     values = {value.rstrip(".") for value in iter_strings(request)}
     if "Statement" in child:
         return any(_is_same_policy(text, child) for text in values if "Statement" in text)
@@ -267,7 +294,7 @@ def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Chi
 def _is_same_policy(text: str, policy: Child) -> bool:
     """Compare statements, or only principals if the declared text has parts that a deploy fills in."""
     declared = try_parse_json(text)
-    if is_policy(declared) and not (is_hidden(text) or "PHYSICAL:RESOURCEID:" in text):
+    if is_policy(declared) and not (is_hidden(text) or _CDK_PHYSICAL_ID in text):
         return matches_definition(_list_statements(declared), _list_statements(policy))
     principals = iter_strings([statement.get("Principal") for statement in policy["Statement"]])
     return all(_names_principal(text, principal) for principal in principals)

@@ -141,23 +141,27 @@ class ResourceDiffer:
         if self.is_aws_managed(prop, expected):
             return
 
-        is_omitted = is_empty(actual) and (prop.shape.properties or prop.never_read_back)
-        is_missing = actual is ABSENT or is_omitted
-        if expected is ABSENT and self.observed and not is_missing:
+        if expected is ABSENT and self.observed and not _is_omitted(prop, actual):
             declared = self.template.get_value(prop)
             if declared is not ABSENT:
                 yield from self._diff_uncaptured_field(prop, declared, actual)
                 return
+        yield from self._diff_unequal_values(prop, expected, actual)
 
-        if is_missing or actual is None:
+    def _diff_unequal_values(self, prop: PropertyContext, expected: Any, actual: Any) -> Iterator[Difference]:
+        """Yield the differences of a removed, added or changed value, unless a rule explains them."""
+        was_removed = _is_omitted(prop, actual) or actual is None
+        was_added = expected is ABSENT or expected is None
+        if was_removed:
             is_explained = self._may_be_missing(prop, expected)
-        elif expected is ABSENT or expected is None:
+        elif was_added:
             is_left_to_aws = expected is None and not self.observed
             is_explained = is_left_to_aws or self._is_expected_addition(prop, actual)
-        elif (changes := self._diff_present_values(prop, expected, actual)) is not None:
-            yield from changes
-            return
         else:
+            nested_differences = self._diff_present_values(prop, expected, actual)
+            if nested_differences is not None:
+                yield from nested_differences
+                return
             is_set_by_sibling = self._is_set_by_sibling(prop, expected, actual)
             is_explained = is_set_by_sibling or self._is_within_declared_version(prop, actual)
         if not is_explained:
@@ -373,3 +377,9 @@ class ResourceDiffer:
             return False
         declared = self.template.get_value(prop)
         return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), actual)
+
+
+def _is_omitted(prop: PropertyContext, actual: Any) -> bool:
+    """Return whether AWS gave no value. An empty structure or an empty unreadable property counts as none."""
+    is_placeholder = is_empty(actual) and bool(prop.shape.properties or prop.never_read_back)
+    return actual is ABSENT or is_placeholder

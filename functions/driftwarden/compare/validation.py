@@ -55,6 +55,7 @@ class ModelValidator:
     def __init__(self, schema: TypeSchema, handler: UpdateHandler, stored: Properties) -> None:
         self._schema = schema
         self._rejected_if_empty = {tuple(path.split(".")) for path in handler.rejected_if_empty}
+        # The values that AWS returned at each path. Lists and maps are not hashable, so `repr` is the key.
         self._returned: defaultdict[SchemaPath, dict[str, Any]] = defaultdict(dict)
         for path, _, value in _iter_nodes(self.remove_rejected(dict(stored)), schema.root, ()):
             self._returned[path][repr(value)] = value
@@ -79,9 +80,11 @@ class ModelValidator:
                 or is_within(path, self._schema.create_only + self._schema.read_only)
             ):
                 return value
-            if value not in _EMPTY_VALUES or (path[-1] == WILDCARD and value is not None):
+            # An empty list element or map entry is data, not an unset field.
+            is_entry = path[-1] == WILDCARD and value is not None
+            if value not in _EMPTY_VALUES or is_entry:
                 return value
-            is_invalid = _list_missing(value, shape) or _list_exceeded(value, shape)
+            is_invalid = _list_missing_fields(value, shape) or _list_violated_keywords(value, shape)
             if is_invalid or path in self._rejected_if_empty:
                 return ABSENT
             return value
@@ -93,19 +96,24 @@ class ModelValidator:
         return {path[0]: f"{'.'.join(path)} {problem}" for path, problem in self._iter_problems(model)}
 
     def _iter_problems(self, model: Model) -> Iterator[tuple[SchemaPath, str]]:
+        """Yield each missing field and violated limit, with its path.
+
+        A violation is excused if a value that AWS returned at the same path has it too. Two are never
+        excused: a missing write-only field, and a create-only list that is empty but must not be.
+        """
         schema = self._schema
         for path, shape, value in _iter_nodes(model, schema.root, ()):
             returned = self._returned[path].values()
-            for name in _list_missing(value, shape):
+            for name in _list_missing_fields(value, shape):
                 if (*path, name) in schema.write_only:
                     yield (*path, name), "is required, but is write-only and cannot be sent again"
-                elif not any(name in _list_missing(other, shape) for other in returned):
+                elif not any(name in _list_missing_fields(other, shape) for other in returned):
                     yield (*path, name), "is required"
             if value == [] and shape.get_limit("minItems") and is_within(path, schema.create_only):
                 yield path, "is an empty list that the registry schema rejects and no update can remove"
             elif path and repr(value) not in self._returned[path]:
-                for keyword in _list_exceeded(value, shape):
-                    if not any(keyword in _list_exceeded(other, shape) for other in returned):
+                for keyword in _list_violated_keywords(value, shape):
+                    if not any(keyword in _list_violated_keywords(other, shape) for other in returned):
                         yield path, f"violates the `{keyword}` of the registry schema"
 
 
@@ -129,8 +137,8 @@ def list_template_violations(schema: TypeSchema, properties: Properties) -> list
 
 
 def _iter_template_problems(value: Any, shape: Shape) -> Iterator[str]:
-    yield from (f"lacks {name}" for name in _list_missing(value, shape))
-    yield from (f"violates `{keyword}`" for keyword in _list_exceeded(value, shape))
+    yield from (f"lacks {name}" for name in _list_missing_fields(value, shape))
+    yield from (f"violates `{keyword}`" for keyword in _list_violated_keywords(value, shape))
 
     if isinstance(value, str):
         choices = shape.enum
@@ -155,14 +163,14 @@ def _iter_template_problems(value: Any, shape: Shape) -> Iterator[str]:
             yield f"needs one of {', '.join(map('+'.join, alternatives))}"
 
 
-def _list_missing(value: Any, shape: Shape) -> list[str]:
+def _list_missing_fields(value: Any, shape: Shape) -> list[str]:
     """Return the required fields that an object lacks."""
     if not isinstance(value, Mapping):
         return []
     return [name for name in shape.properties if name not in value and shape.get_field(name).required]
 
 
-def _list_exceeded(value: Any, shape: Shape) -> list[str]:
+def _list_violated_keywords(value: Any, shape: Shape) -> list[str]:
     """Return the schema keywords that a value violates, without descending into it."""
     if not _has_type(value, shape):
         return ["type"]

@@ -2,6 +2,13 @@
 
 Detection uses property names, name-value pairs, command arguments and known token formats, including within
 embedded JSON and Base64.
+
+A value is masked as a whole if its position shows that it is a credential:
+- A property name: `{"Password": "abcd"}`.
+- A name-value pair: `{"Name": "DB_PASSWORD", "Value": "abcd"}`.
+- A command argument: `["--password", "abcd"]`.
+
+Any other string is searched, and only the credentials in it are masked: `postgres://app:***@db`.
 """
 
 from __future__ import annotations
@@ -42,6 +49,7 @@ _VALUE_FIELDS: Final = frozenset(
 # Type descriptors, as in DynamoDB attribute values.
 _TYPED_VALUES: Final = frozenset({"S", "N", "B"})
 _REFERENCE_TYPES: Final = frozenset({"PARAMETER_STORE", "SECRETS_MANAGER"})
+"""Types of CodeBuild variables whose value is only the name of a secret."""
 
 CREDENTIAL_PROPERTIES: Final = frozenset(
     {("AWS::ApiGateway::ApiKey", "Value"), ("AWS::AppSync::ApiKey", "ApiKeyId")}
@@ -95,7 +103,7 @@ def is_reference_or_mask(text: str) -> bool:
 class _CredentialMasker:
     def __init__(self, format_mask: MaskFormatter, depth: int = _MAX_DEPTH) -> None:
         self._format_mask = format_mask
-        self._depth = depth
+        self._remaining_depth = depth
 
     def walk(self, value: Any, path: Path) -> Any:
         if isinstance(value, str):
@@ -135,8 +143,12 @@ class _CredentialMasker:
         return masked
 
     def _mask_text(self, text: str) -> str:
-        if self._depth:
-            nested_masker = _CredentialMasker(self._format_mask, self._depth - 1)
+        """Mask the credentials in a string, read as JSON, then as Base64, then as plain text.
+
+        A run of Base64 that contains a credential is masked completely.
+        """
+        if self._remaining_depth:
+            nested_masker = _CredentialMasker(self._format_mask, self._remaining_depth - 1)
             document = parse_embedded_json(text)
             if document is not None:
                 masked = nested_masker.walk(document, ())
@@ -155,6 +167,7 @@ class _CredentialMasker:
 
 
 def _mask_receiver_url(text: str, path: Path) -> str:
+    """Mask the tokens in a URL that receives messages, such as a webhook."""
     if not (text.startswith("http") and path and is_receiver_property(str(path[-1]))):
         return text
     return replace_spans(text, list(iter_url_tokens(text, is_receiver=True)), MASK)
@@ -169,10 +182,12 @@ def is_in_secret_pair(path: Path, pair: Any, siblings: Any) -> bool:
     if not path:
         return False
     if isinstance(path[-1], int):
+        # An argument list: after a reordering, any element could follow `--password`.
         return isinstance(pair, list | tuple) and any(map(_is_secret_option, pair))
     if not _is_value_field(path[-1]):
         return False
     if len(path) > 1 and isinstance(path[-2], str):
+        # A map entry such as `DB_PASSWORD.Value`: the key is the name, so there is no name field.
         return _is_secret_pair_name(path[-2], "", path[:-2])
 
     pairs = [pair]

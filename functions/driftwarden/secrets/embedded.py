@@ -17,6 +17,7 @@ MAX_DOCUMENT_LENGTH: Final = 1 << 18
 
 
 _MAX_BASE64_RUNS: Final = 64
+_GZIP_WINDOW_BITS: Final = 31  # Makes zlib expect a gzip header.
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 
 
@@ -77,10 +78,11 @@ def decode_base64(text: str) -> bytes:
 
 
 def _decode_run(run: str) -> str:
+    """Return the decoded text, or an empty string if the run is not Base64 or holds binary data."""
     try:
         data = decode_base64(run)
         if data.startswith(_GZIP_MAGIC):
-            data = zlib.decompressobj(wbits=31).decompress(data, MAX_DOCUMENT_LENGTH)
+            data = zlib.decompressobj(wbits=_GZIP_WINDOW_BITS).decompress(data, MAX_DOCUMENT_LENGTH)
         decoded = data.decode()
     except (ValueError, zlib.error):
         return ""

@@ -8,6 +8,8 @@ too.
 There are two trade-offs. A guessable secret that is copied to an unrelated property is shown there. A
 distinctive non-secret, such as a long host name stored in Secrets Manager, is redacted everywhere, and values
 that contain it cannot be accepted.
+
+A NoEcho value is the value of a CloudFormation parameter that the template marks as secret.
 """
 
 from __future__ import annotations

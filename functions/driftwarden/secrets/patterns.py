@@ -3,6 +3,10 @@
 `detect-secrets` 1.5 is not used because it is about 30 times slower per character (100 times with its entropy
 rules, which also flag most names and ids). It also misses passwords containing `@` or `/` in URLs, headers,
 arguments and unquoted assignments. Every pattern here must run in linear time.
+
+That is why they have bounded repeats, possessive quantifiers (`{0,4}+`) and atomic groups (`(?>...)`). A
+substring test before a search, such as `"eyJ" in text`, skips most texts cheaply. A span is the start and
+the end of a credential, as in a slice.
 """
 
 from __future__ import annotations
@@ -153,7 +157,9 @@ _KEYWORDS: Final = (
     "pin",
     "connection",
 )
+"""Parts of credential names. A text without any of them is not searched for assignments or headers."""
 _DELIMITERS: Final = ("=", " ", '"', "'", "ation:", "ookie:")
+"""What separates a name from its value. The last two end `Authorization:` and `Cookie:`."""
 _MIN_TOKEN_LENGTH: Final = 20
 
 
@@ -185,7 +191,7 @@ def find_credential_spans(text: str) -> list[Span]:
             spans += _find_labelled_credentials(text)
         if "-u" in lowered:
             spans += (match.span(1) for match in _USER_ARGUMENT.finditer(text) if is_literal_value(match[1]))
-        if "earer " in text or "asic " in text:
+        if "earer " in text or "asic " in text:  # `Bearer` or `Basic`, capitalized or not.
             # The text after `Basic` or `Bearer` can be an ordinary word rather than a token.
             spans += (match.span(1) for match in _BEARER.finditer(text) if not match[1].isalpha())
     if not spans:

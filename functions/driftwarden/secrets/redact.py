@@ -3,6 +3,11 @@
 Create one `Redactor` per scan. Pass it to the resolver and to everything that emits text (reports, alerts,
 logs, errors, metrics, plans), and call `clear` at the end. The `entropy` module decides which values are
 redacted.
+
+How a registered secret is found:
+- A distinctive one (long and random enough) is masked inside any text, also if it is encoded.
+- A guessable NoEcho value, such as `admin`, is masked only where it is a whole JSON string.
+- If only its hash is known, each text is searched for it. Once found, it counts as a NoEcho value.
 """
 
 from __future__ import annotations
@@ -72,6 +77,7 @@ class Redactor:
         with self._lock:
             if is_maskable(value):
                 self._whole_values.add(value)
+            # NoEcho values have a lower entropy threshold. `add` handled those that reach the usual one.
             if is_distinctive(value, is_no_echo=True) and not is_distinctive(value):
                 self._add_variants(value)
 
@@ -80,11 +86,12 @@ class Redactor:
         with self._lock:
             self._hashes.append(hashes)
             self._searched.clear()
-            # Most are still live, and then no text has to be hashed.
+            # Most hashed secrets are among the known values. Finding them now saves hashing later texts.
             for value in list(self._known_values):
                 self._add_hashed_secrets(value)
 
     def _add_hashed_secrets(self, text: str) -> None:
+        """Register the plaintext of each hashed secret that occurs in a text. A text is searched once."""
         if not self._hashes or len(text) < MIN_NO_ECHO_LENGTH:
             return
         with self._lock:
@@ -171,10 +178,11 @@ class Redactor:
         return dataclasses.replace(item, reason=reason)
 
     def redact_resource(self, resource: ResourceResult) -> RedactedResource:
-        """Return the result with its physical id, console link, reason and gaps redacted."""
+        """Return the result with its physical id, console link, reason and uncompared paths redacted."""
         physical_id = self.redact_text(resource.physical_id)
         console_url = resource.console_url
         if physical_id != resource.physical_id or self._find_secret_spans(decode_console_url(console_url)):
+            # The link would reveal the secret, and a masked link would not work.
             console_url = ""
 
         redacted = dataclasses.replace(

@@ -27,7 +27,11 @@ _SITE: Final = re.compile(r"(?:[a-z*]+://)?[a-z0-9*.-]+\.[a-z]+(?::\d+)?[a-z/*-]
 
 
 def is_shared_secret(condition: Mapping[str, Any], field: str) -> bool:
-    """Return whether a field of a condition holds a value that callers present to get access."""
+    """Return whether a field of a condition holds a value that callers present to get access.
+
+    There are two forms: a load balancer or WAF rule that matches a header such as `X-Origin-Verify`, and a
+    policy condition on `aws:Referer` or `aws:UserAgent`.
+    """
     if field in _HEADER_FIELDS:
         header = condition.get(_HEADER_FIELDS[field])
         if isinstance(header, Mapping):
@@ -39,4 +43,5 @@ def is_shared_secret(condition: Mapping[str, Any], field: str) -> bool:
 
 
 def _list_tokens(value: Any) -> list[str]:
+    """Return the strings that could be a secret: those that are neither only wildcards nor a site."""
     return [text for text in iter_strings(value) if text.strip("*") and not _SITE.fullmatch(text)]

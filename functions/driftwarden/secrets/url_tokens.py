@@ -47,6 +47,7 @@ def is_receiver_property(name: str) -> bool:
 def iter_url_tokens(text: str, *, is_receiver: bool = False) -> Iterator[Span]:
     """Yield the spans of tokens in URL paths. `is_receiver` says that the URLs receive events."""
     for url in _URL.finditer(text):
+        # Users choose the paths of an API Gateway host, so those can hold tokens.
         if _ID_HOST.search(url["host"]) and ".execute-api." not in url["host"]:
             continue
         for segment in _SEGMENT.finditer(text, *url.span("path")):
@@ -59,6 +60,7 @@ def iter_url_tokens(text: str, *, is_receiver: bool = False) -> Iterator[Span]:
 
 
 def _is_unlabelled_token(value: str) -> bool:
+    """Apply the stricter test for a segment of a URL that is not known to receive events."""
     is_mixed_case = value not in (value.lower(), value.upper())
     return (
         len(value) >= _MIN_UNLABELLED_LENGTH

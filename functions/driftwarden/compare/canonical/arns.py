@@ -79,6 +79,7 @@ def get_short_forms(arn: str, region: str, account: str | None) -> frozenset[str
 def is_same_resource(expected: str, actual: str, region: str, account: str | None) -> bool:
     """Return whether one value is an ARN and the other is a short form of it."""
     if expected.startswith("arn:") == actual.startswith("arn:"):
+        # Between two ARNs, the only short form is a secret's ARN without its random suffix.
         return ":secretsmanager:" in expected and SECRET_SUFFIX.sub("", actual) == expected
     if expected.startswith("arn:"):
         arn = expected

@@ -3,6 +3,8 @@
 A single value equals a one-element list. Statements, actions, principals, resources and condition values are
 sets. Action names are case-insensitive. An account id equals that account's root ARN, and the principal `"*"`
 equals `{"AWS": "*"}`.
+
+UNKNOWN is a template value that could not be resolved. Two of them may differ, so they are never merged.
 """
 
 from __future__ import annotations
@@ -152,6 +154,10 @@ def _is_plain_text(item: Any) -> bool:
 
 
 def _normalize_principal(value: Any, context: PolicyContext) -> Any:
+    """Return the principals by kind: `"arn:aws:iam::111122223333:root"` -> `{"AWS": ["111122223333"]}`.
+
+    An id in `context.aliases` becomes its ARN, and so moves to the kind `AWS`.
+    """
     if isinstance(value, Marker):
         return value
     by_kind = value

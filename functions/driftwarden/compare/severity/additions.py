@@ -30,6 +30,7 @@ def classify_addition(collection: ChildCollection, child: Child) -> Severity:
         if only_denies or any(map(is_public, statements)):
             policy_type = next((declaration.resource_type for declaration in collection.declared_by), "")
             severities = classify_policies(policy_type, (), ABSENT, child) or []
+            # The most severe level has the lowest rank.
             return min(severities, key=lambda severity: severity.level.rank)
 
     if child.get("RuleAction") == "deny":

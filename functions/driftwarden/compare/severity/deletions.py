@@ -56,6 +56,7 @@ DELETION_RULES: Final = {
 def classify_deletion(resource_type: str, declared: Properties | None = None) -> Severity:
     """Return the severity of deleting a resource of this type. `declared` are its properties, if known."""
     if matches_types(resource_type, _POLICY_TYPES) and not is_masked(declared):
+        # Rate the removal of all statements. It is low if the policy only granted access.
         lost = classify_policies(resource_type, (), declared, ABSENT)
         if lost and all(item.level is SeverityLevel.LOW for item in lost):
             return _POLICY_REVOKED

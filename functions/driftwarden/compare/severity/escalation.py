@@ -1,4 +1,8 @@
-"""Detect IAM privilege escalation paths (sources: pathfinding.cloud, prowler, cloudsplaining)."""
+"""Detect IAM privilege escalation paths (sources: pathfinding.cloud, prowler, cloudsplaining).
+
+A path is a set of actions that together let a principal gain more permissions. In the tables, whitespace
+separates the paths, and `+` joins the actions of one path.
+"""
 
 from __future__ import annotations
 
@@ -93,6 +97,7 @@ def classify_new_escalation(before: Sequence[Statement], after: Sequence[Stateme
 def _classify_action(
     action: str, granting: Iterable[Statement], denied: Iterable[Statement]
 ) -> SeverityLevel | None:
+    """Return critical if the action is allowed on all resources, high if on some, and otherwise None."""
     if any(matches_action(statement, action) for statement in denied):
         return None
     matching = [statement for statement in granting if matches_action(statement, action)]

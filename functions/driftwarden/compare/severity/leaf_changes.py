@@ -117,6 +117,7 @@ def _find_additions(before: Any, after: Any, path: Path) -> Iterator[Path]:
 
 
 def _flatten(value: Any, path: Path) -> dict[Path, list[Any]]:
+    """Pool the leaves by path: `[{"Days": 1}, {"Days": 7}]` gives `{(*path, "*", "Days"): [1, 7]}`."""
     flat: dict[Path, list[Any]] = {}
     for leaf_path, leaf in _walk(value, path, 0):
         flat.setdefault(leaf_path, []).append(leaf)

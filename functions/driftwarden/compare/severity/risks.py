@@ -1,4 +1,8 @@
-"""Find the protections that a planned update weakens."""
+"""Find the protections that a planned update weakens.
+
+The update is rated as if it were drift from the live value to the desired one. A rule has a direction if
+only one way is unsafe, such as turning encryption off. Replacing one role with another has none.
+"""
 
 from __future__ import annotations
 

@@ -114,6 +114,7 @@ class TrafficRule:
         )
 
     def _covers_peer(self, other: TrafficRule) -> bool:
+        # `0.0.0.0/0` also covers security groups and prefix lists, but not an IPv6 range (`::/0`).
         is_any_peer = self.peer == "0.0.0.0/0" and ":" not in other.peer and not is_masked(other.peer)
         return is_any_peer or self.peer == other.peer or is_narrower(self.peer, other.peer)
 
@@ -167,6 +168,7 @@ def _parse_acl_entry(entry: Mapping[str, Any]) -> TrafficRule:
 
 
 def _classify_added_ingress(rule: TrafficRule, was_public: bool) -> Severity:
+    """Rate a new rule by its riskiest port. `was_public` says that the group already had a public rule."""
     if not rule.is_public:
         return _WIDER_INGRESS
     if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
@@ -191,6 +193,7 @@ def _classify_not_widened(
 
 
 def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
+    """Return the new rules whose traffic no single old rule allows."""
     return [rule for rule in new_rules if not any(other.covers(rule) for other in old_rules)]
 
 

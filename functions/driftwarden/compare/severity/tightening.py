@@ -170,30 +170,46 @@ def _is_stricter(leaf: LeafChange, resource_type: str) -> bool:
     known forms, such as an added rule, a revoked grant or a narrower address range. Any other change is
     stricter if its reverse would weaken the resource.
     """
-    names = to_snake_case(map(str, leaf.path))
-    reverse = LeafChange(leaf.path, leaf.after, leaf.before)
+    path_words = to_snake_case(map(str, leaf.path))
+    added_words = format_path_words(leaf.added_at or ())  # Empty unless the leaf is part of an addition.
     is_control = matches_types(resource_type, _CONTROL_TYPES)
-    added = format_path_words(leaf.added_at or ())
 
-    subject = added if leaf.added_at else names
+    subject = added_words if leaf.added_at else path_words
     if _EXEMPTION.search(subject):
         return is_unset(leaf.after)
-    if is_control and _CONTROL_LIST.search(added):
+
+    adds_rule = is_control and _CONTROL_LIST.search(added_words)
+    if adds_rule:
         return not _PERMISSIVE.search(get_keyword(leaf.after))
-    is_revoked = is_unset(leaf.after) and not leaf.is_cleared and _GRANT.search(names)
-    is_shorter = _LIFETIME.search(names) and triggers.decreases(leaf.before, leaf.after)
-    if is_revoked or is_shorter or _SAFEGUARD.search(added):
+    if _reduces_access(leaf, path_words) or _SAFEGUARD.search(added_words):
         return True
     if is_control and _strengthens_control(leaf):
         return True
-
-    if is_narrower(leaf.before, leaf.after) and "/" in leaf.before and "*" not in leaf.before:
+    if _narrows_address_range(leaf):
         # The address ranges of a security service can also be those that it blocks.
         return not matches_types(resource_type, SECURITY_TYPES)
+    return _is_reverse_weaker(leaf, path_words)
+
+
+def _reduces_access(leaf: LeafChange, path_words: str) -> bool:
+    """Match a grant that is removed while others remain, and a credential that expires sooner."""
+    is_revoked = is_unset(leaf.after) and not leaf.is_cleared and _GRANT.search(path_words)
+    is_shorter = _LIFETIME.search(path_words) and triggers.decreases(leaf.before, leaf.after)
+    return bool(is_revoked or is_shorter)
+
+
+def _narrows_address_range(leaf: LeafChange) -> bool:
+    """Match `10.0.0.0/8` becoming `10.1.0.0/16`, but not a narrower wildcard pattern."""
+    return is_narrower(leaf.before, leaf.after) and "/" in leaf.before and "*" not in leaf.before
+
+
+def _is_reverse_weaker(leaf: LeafChange, path_words: str) -> bool:
+    """Return whether undoing the change would weaken the resource or shorten a retention period."""
     if is_name(leaf.after) and not is_off(leaf.before):
-        is_choice = is_name(leaf.before) and _CHOICE.search(names)
+        is_choice = is_name(leaf.before) and _CHOICE.search(path_words)
         if not is_choice:
             return False  # A name can have either effect, even if it reads like a keyword.
+    reverse = LeafChange(leaf.path, leaf.after, leaf.before)
     return is_weakening(reverse) or (not is_unset(leaf.before) and shortens_retention(reverse))
 
 

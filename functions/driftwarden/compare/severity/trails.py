@@ -1,4 +1,8 @@
-"""Classify changes to CloudTrail event selectors by the events that they log."""
+"""Classify changes to CloudTrail event selectors by the events that they log.
+
+Each selector becomes one or more filters. For example, write-only management events are the filter
+`{management, write-only}`. A change to `{management}` drops a condition, so no event is lost.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +31,7 @@ def classify_selectors(before: Any, after: Any) -> list[Severity]:
     if is_masked(before):
         return [_FEWER_EVENTS]
 
+    # An empty selector has the defaults, so it stands for a trail without selectors.
     recorded = list(_iter_filters(list_or_empty(before) or [{}]))
     live = list(_iter_filters(list_or_empty(after)))
     for old in recorded:

@@ -96,6 +96,7 @@ def _is_less(first: Any, second: Any) -> bool:
 
 
 def _is_new_member(before: Any, after: Any) -> bool:
+    """Match a new value, unless it is false, or is the old one narrowed or switched to HTTPS."""
     adds_tls = to_text(after).startswith("https") and to_text(after).replace("https", "http", 1) == before
     return not (is_unset(after) or after is False or adds_tls or is_narrower(before, after))
 

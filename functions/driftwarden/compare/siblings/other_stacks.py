@@ -5,6 +5,10 @@ Terms:
   or predicates for values, that the stack adds to one property.
 - Hidden: secret or unresolved.
 - Own, foreign: of the scanned stack, of another stack.
+
+For example, stack A has a security group, and stack B adds an ingress rule to it. A scan of A calls
+`SharedProperty.exclude`, so that B's rule is not drift. A revert of A calls `preserve`, so that the rule
+stays. If the rule's target is hidden in B, `check_additions` answers that the owner is unknown.
 """
 
 from __future__ import annotations
@@ -67,6 +71,7 @@ def find_foreign_attachments(
     recorder = _TypeRecorder()
     for pattern, find_owned in get_type_rules(record.resource_type).owned_by.items():
         if pattern[0] == name:
+            # Run the finder only to learn which resource types it asks for.
             list(find_owned(record, recorder))
     parent = find_parent_type(record.resource_type)
     child_types: list[str] = []
@@ -103,7 +108,7 @@ class SharedProperty:
     def __init__(self, differ: ResourceDiffer, prop: PropertyContext) -> None:
         self.prop = prop
         self._differ = differ
-        self._declared = mark_unknown_values(self._get(differ.record.properties))
+        self._own_template_value = mark_unknown_values(self._get(differ.record.properties))
 
         # A search of an empty stack shows which types the finder needs, and what it yields without them.
         recorder = _TypeRecorder()
@@ -111,7 +116,7 @@ class SharedProperty:
         self.owner_types = recorder.requested
 
     @cached_property
-    def _stacks(self) -> dict[StackRef, ComparisonContext]:
+    def _contributing_stacks(self) -> dict[StackRef, ComparisonContext]:
         """A context for each other stack that adds to the property, with only its `owner_types`."""
         context = self._differ.context
         stacks = {}
@@ -120,15 +125,22 @@ class SharedProperty:
             siblings = {record.logical_id: record for record in records}
             stack = replace(context, siblings=siblings, other_stacks=NO_OTHER_STACKS)
             declarations = self._find_declarations(stack)
-            if len(declarations) <= self._count_in_empty_stack:
+            if self._adds_nothing(declarations):
                 continue
             if _has_uncertain(declarations):
                 stack = self._drop_uncertain(stack)
             stacks[ref] = stack
         return stacks
 
+    def _adds_nothing(self, declarations: list[Any]) -> bool:
+        """Return whether the finder yielded no more for a stack than it does for an empty one."""
+        return len(declarations) <= self._count_in_empty_stack
+
     def _drop_uncertain(self, stack: ComparisonContext) -> ComparisonContext:
-        """Return a stack without the resources whose declarations have an unknown part."""
+        """Return a stack without the resources whose declarations have an unknown part.
+
+        An unknown part matches any value, so such a declaration could hide real drift.
+        """
         certain = {
             name: other
             for name, other in stack.siblings.items()
@@ -141,25 +153,25 @@ class SharedProperty:
         value = self._get(live)
         return [
             ref
-            for ref, stack in self._stacks.items()
-            if self._remove_declared(value, self._declared, [stack]) != value
+            for ref, stack in self._contributing_stacks.items()
+            if self._remove_declared(value, self._own_template_value, [stack]) != value
         ]
 
     def exclude(self, baseline: Properties, live: Properties) -> tuple[Properties, Properties]:
         """Return the baseline and live properties without the values that other stacks declare."""
         expected = self._get(baseline)
         actual = self._get(live)
-        stacks = self._stacks.values()
+        stacks = self._contributing_stacks.values()
         if not (isinstance(expected, list) or isinstance(actual, list)):
             return baseline, self._set(live, self._remove_declared(actual, expected, stacks))
         own_expected, own_live = (
-            self._remove_declared(value, self._declared, stacks) for value in (expected, actual)
+            self._remove_declared(value, self._own_template_value, stacks) for value in (expected, actual)
         )
         # Inline policies were removed by name alone, so put back those whose document may have been edited.
         for item in list_or_empty(actual):
             if item not in list_or_empty(own_live) and self._is_unexplained_policy(item):
                 own_live = [*own_live, item]
-                # The edited value may have been accepted.
+                # If the edit was accepted into the baseline, put it back there too, so that it is not drift.
                 if item in list_or_empty(expected):
                     own_expected = [*own_expected, item]
         return self._set(baseline, own_expected), self._set(live, own_live)
@@ -167,7 +179,7 @@ class SharedProperty:
     def find_policy_resources(self, element: Any) -> dict[StackRef, ResourceState]:
         """Return the resources of other stacks that declare an inline policy of the element's name."""
         owners = {}
-        for ref, stack in self._stacks.items():
+        for ref, stack in self._contributing_stacks.items():
             for declaration in self._find_declarations(stack):
                 if not isinstance(declaration, MatchByField):
                     continue
@@ -182,6 +194,7 @@ class SharedProperty:
         return combine_any(check_policy(owner, element.get("PolicyDocument"), context) for owner in owners)
 
     def _is_unexplained_policy(self, element: Any) -> bool:
+        """Return whether another stack declares this policy's name, but not certainly its document."""
         return bool(self.find_policy_resources(element)) and not self.check_policy_owners(element).is_yes
 
     def preserve(self, desired: Properties, live: Properties) -> Properties:
@@ -191,35 +204,43 @@ class SharedProperty:
         """
         wanted = self._get(desired)
         actual = self._get(live)
-        if wanted == actual or not self._stacks:
+        if wanted == actual or not self._contributing_stacks:
             return desired
         if not (isinstance(wanted, list) or isinstance(actual, list)):
             if not self.list_owners(live):
                 return desired
             return self._set(desired, actual)
-        wanted = list_or_empty(wanted)
-        actual = list_or_empty(actual)
-        stacks = self._stacks.values()
-        own_live = self._remove_declared(actual, self._declared, stacks)
+        return self._preserve_elements(desired, live)
+
+    def _preserve_elements(self, desired: Properties, live: Properties) -> Properties:
+        """Return `desired` with a list of our desired elements and the live elements of other stacks."""
+        wanted = list_or_empty(self._get(desired))
+        actual = list_or_empty(self._get(live))
+        stacks = self._contributing_stacks.values()
+        own_live = self._remove_declared(actual, self._own_template_value, stacks)
         foreign = [item for item in actual if item not in own_live]
         # If both stacks declare an element under one name, writing ours would overwrite theirs.
-        kept = own_live if foreign else self._declared
+        kept = own_live if foreign else self._own_template_value
         own = self._remove_declared(wanted, kept, stacks)
         merged = [*own, *foreign]
         if merged == wanted:
             return desired
+        # If only the order would change, keep the live list, so that there is nothing to write.
         is_unchanged = len(merged) == len(actual) and all(item in actual for item in merged)
         if is_unchanged:
             return self._set(desired, self._get(live))
         return self._set(desired, merged)
 
     def check_additions(self, baseline: Properties, live: Properties) -> Answer:
-        """Return unknown if a stack may declare an addition that `exclude` left, and otherwise no."""
+        """Return whether a stack may own an addition that `exclude` left.
+
+        The answer is unknown or no. It is never yes, because `exclude` removed what has a certain owner.
+        """
         expected = self._get(baseline)
         actual = self._get(live)
-        own = self._remove_declared(actual, self._declared, [self._differ.context])
+        own = self._remove_declared(actual, self._own_template_value, [self._differ.context])
         if isinstance(own, list):
-            known = [*list_or_empty(expected), *list_or_empty(self._declared)]
+            known = [*list_or_empty(expected), *list_or_empty(self._own_template_value)]
             matches = self._differ.matches_template
             if all(any(matches(self.prop.element, entry, item) for entry in known) for item in own):
                 return NO
@@ -245,11 +266,11 @@ class SharedProperty:
         for properties in _iter_possible_properties(other.properties, self._differ.record.physical_id):
             stack = self._differ.context.isolate(replace(other, properties=properties))
             declarations = self._find_declarations(stack)
-            if len(declarations) <= self._count_in_empty_stack:
+            if self._adds_nothing(declarations):
                 continue
             if (
                 is_hidden(repr(declarations))
-                or self._remove_declared(value, self._declared, [stack]) != value
+                or self._remove_declared(value, self._own_template_value, [stack]) != value
             ):
                 return True
         return False
@@ -258,7 +279,11 @@ class SharedProperty:
         return list(self.prop.rules.owned_by[self.prop.schema_path](self._differ.record, stack))
 
     def _remove_declared(self, value: Any, own: Any, stacks: Iterable[ComparisonContext]) -> Any:
-        """Remove what `stacks` declare, except list elements in `own`. Other values are replaced by `own`."""
+        """Return `value` without what `stacks` declare.
+
+        A list loses the declared elements, except those that are also in `own`. A single value that a
+        stack declares is replaced by `own`.
+        """
         if value is ABSENT:
             return value
         differ = self._differ
