@@ -1,4 +1,9 @@
-"""Starts scans for a batch of change events."""
+"""Starts scans for a batch of change events.
+
+A change event is a CloudTrail record of a write. Each stack has an index of its resources' names, which shows
+whether the write concerns it. Each affected stack gets a scan event that lists the writes under `touched`. A
+stack that the configuration lists has its own scanner, which is invoked. A fleet's scans go to a queue.
+"""
 
 from __future__ import annotations
 

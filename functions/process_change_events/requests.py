@@ -1,4 +1,9 @@
-"""Grouping of change events into one rescan request per stack."""
+"""Grouping of change events into one rescan request per stack.
+
+The queue has two kinds of message. A CloudTrail record is matched with each stack's `ResourceIndex`, which
+has hashes of its resources' names. A postponed scan is a `ScanEvent` that a scanner sent back to run later.
+It already names its stack, and lists its writes in `touched`.
+"""
 
 from __future__ import annotations
 

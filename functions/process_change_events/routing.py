@@ -1,4 +1,8 @@
-"""Finds the watched stacks that a change event can refer to, and how to scan them."""
+"""Finds the watched stacks that a change event can refer to, and how to scan them.
+
+A stack is watched if the configuration lists it or an ancestor, or else if a fleet has discovered it. Its
+scanner stores an index with hashes of its resources' names, with which change events are matched.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +39,7 @@ class StackRouter:
     def __init__(self, environment: ChangeEventEnvironment) -> None:
         self._bucket = environment.bucket
         self._listed = environment.stacks
+        # The order is reversed, so that the first fleet wins if several have a stack.
         self._fleets = {
             member.stack_id: fleet
             for fleet in reversed(environment.fleets)

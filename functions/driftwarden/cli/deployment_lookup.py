@@ -24,7 +24,7 @@ class DeploymentLookup:
         accounts: The accounts to search, in order. With `--role-arn`, the role may be in a member account
             and the deployment in the caller's own.
         notify: Prints a note about the search.
-        trusts_absence: See `find_deployment`.
+        trusts_absence: Do not search all regions if a recent search found no deployment.
     """
 
     name: str

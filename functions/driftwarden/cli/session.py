@@ -93,7 +93,7 @@ def create_session(
         regions: The values of `--stack-region`, if the command can repeat it.
         ignore_file: The value of `--ignore-file`.
         action: A command that accepts or reverts fails if it cannot locate the stored acceptances.
-        trusts_absence: See `find_deployment`.
+        trusts_absence: Do not search all regions for the deployment if a recent search found none.
     """
     invocation = get_invocation()
     out = invocation.create_output(json=prints_document)

@@ -1,4 +1,11 @@
-"""Exit codes of drift detection, shared by the CLI, the scanner and alerts."""
+"""Exit codes of drift detection, shared by the CLI, the scanner and alerts.
+
+A gap is a path that was not compared. It is fixable if the user can clear it, for example with a permission,
+and acknowledged if, for example, an ignore rule covers it. Three tests tolerate different gaps:
+- `is_fully_compared` tolerates none.
+- `is_checked` tolerates values that AWS never returns, such as passwords. Summaries count with it.
+- `is_incomplete` tolerates all but fixable gaps that are not acknowledged. It decides the exit code.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +53,7 @@ def is_incomplete(resource: ResourceResult) -> bool:
     """
     if fixable := [gap for gap in resource.gaps if gap.fixable]:
         return not all(gap.acknowledged_by for gap in fixable)
+    # No permission or retry helps with an unresolved token, so it does not make the scan incomplete.
     return get_not_compared_cause(resource) not in (None, NotComparedCause.UNRESOLVED_TOKEN)
 
 

@@ -1,4 +1,11 @@
-"""The redacted result of a scan, and the decision about what counts as drift."""
+"""The redacted result of a scan, and the decision about what counts as drift.
+
+Terms:
+- Capture: the values that AWS returned after a deploy, as the deploy tool cdkd recorded them.
+- Snapshot: the values that the template omits, as an earlier scan read them.
+- Suppressed: a finding that is listed, but is not drift. For example, a person has accepted it.
+- Gap: a value that was not compared, such as a password that AWS never returns.
+"""
 
 from __future__ import annotations
 
@@ -178,6 +185,7 @@ class Gap:
         if self.cause is GapCause.UNRETURNED and not self.fixable:
             # A field that no read returns is no part of a finding on the list or object around it.
             return is_within(path, [self.path])
+        # A change of a function's `Code` is reported at `CodeSha256`, so the two paths do not overlap.
         is_code = path == ("CodeSha256",) and self.path == ("Code",)
         return overlaps(path, [self.path]) or (is_code and self.fixable)
 

@@ -1,4 +1,11 @@
-"""Immutable values passed through the pipeline: state -> read -> compare -> report."""
+"""Immutable values passed through the pipeline: state -> read -> compare -> report.
+
+Terms:
+- cdkd: a tool that deploys CDK apps without CloudFormation. It keeps each stack's state in S3.
+- Record: the `ResourceState` of one resource. Its `properties` are the template's values.
+- Capture: the values that AWS returned after a deploy. A record has them in `observed`.
+- Baseline: the values that a scan expects. They are the capture, or else the template's.
+"""
 
 from __future__ import annotations
 

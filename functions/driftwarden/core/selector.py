@@ -1,4 +1,8 @@
-"""Select resources or property paths to scan, accept or revert."""
+"""Select resources or property paths to scan, accept or revert.
+
+For example, the argument `Orders:Tags` `includes` the resource Orders. It `covers` the paths `Tags` and
+`Tags.team`, but `names` only `Tags`.
+"""
 
 from __future__ import annotations
 
@@ -68,6 +72,7 @@ class ResourceSelector:
         for logical_id, paths in self.paths.items():
             differing = [finding.path for finding in findings if finding.logical_id == logical_id]
             for path in paths:
+                # A finding with an empty path is a deleted resource, in which every path differs.
                 if any(not changed or matches_path(path, changed) for changed in differing):
                     continue
                 parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]

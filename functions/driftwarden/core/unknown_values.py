@@ -2,6 +2,9 @@
 
 It is plain text, so it can be part of a longer string or of an embedded JSON document. It names the
 expression and not the failure, so it is the same in every scan. It is never compared or written.
+
+Before the comparison, a token is resolved to the marker `UNKNOWN`. Use `has_unknown` for values before that
+step, and `contains_unknown` for values after it.
 """
 
 from __future__ import annotations

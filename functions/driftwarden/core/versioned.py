@@ -115,6 +115,7 @@ class VersionedModel(ExtensibleModel):
         for name, alias in lists.items():
             separator = b",\n  %s: [" % dumps(alias)
             for item in getattr(self, name):
+                # A copy with only this item is dumped, so that the field's own serializer applies.
                 single = self.model_copy(update={name: [item]})
                 (items,) = single._dump(include={name}).values()
                 stream.write(b"%s\n    %s" % (separator, dumps(items[0])))
@@ -128,7 +129,11 @@ class VersionedModel(ExtensibleModel):
 
 
 def _merge_unknown_fields(new: Any, old: Any) -> Any:
-    """Return `new` with the unknown fields of `old`, or `new` itself if it has them all."""
+    """Return `new` with the unknown fields of `old`, or `new` itself if it has them all.
+
+    Both are traversed together. Dictionary entries are paired by key, and models by their `key_fields`. For
+    example, a rebuilt row of the stack Shop gets the fields that a newer release added to Shop's old row.
+    """
     if new is old or type(new) is not type(old):
         return new
     if hasattr(new, "key_fields"):

@@ -32,7 +32,11 @@ class AlertState(FactRecord):
     waiting_stacks: list[str] = Field(default=[])
 
     def add_accounts(self, inventory: StackInventory, *, is_first_run: bool) -> Self:
-        """Return the state with the accounts that are listed for the first time, and their stacks."""
+        """Return the state with the accounts that are listed for the first time, and their stacks.
+
+        The stacks of a new account become `initial_stacks`. Earlier ones stay there while they are in the
+        fleet.
+        """
         # A fleet that has lost its state must not take its accounts for new ones.
         knows_accounts = is_first_run or "accounts" in self.model_fields_set
         accounts = {member.account for member in inventory.members}

@@ -59,6 +59,7 @@ class StoredResults:
     def __init__(self, reports: ReportBucket) -> None:
         self._reports = reports
         self._entries: dict[StackId, list[dict[str, Any]]] = {}
+        # The history must come first, because `_get_history_entry` takes a stack's first entry.
         for prefix in (HISTORIES, LATEST):
             for entry in reports.list_objects(prefix):
                 if stack := parse_stack_key(entry["Key"], prefix):
@@ -95,6 +96,7 @@ class StoredResults:
         return [_check_age(rows[stack], now) for stack in stacks]
 
     def _get_etags(self, stack: StackId) -> str:
+        """Return the cache key of a stack's row: the row format and the ETags of its stored objects."""
         etags = [entry["ETag"].strip('"') for entry in self._entries.get(stack, ())]
         return " ".join([_ROW_FORMAT, *etags])
 
@@ -155,6 +157,7 @@ def load_fleet_rows(
 
 
 def _has_unknown_fields(row: StackRow) -> bool:
+    """Return whether a newer release added fields to the row. The rebuilt row must keep them."""
     return bool(row.model_extra) or any(f.unknown_fields for f in (*row.findings, *row.suppressed))
 
 
@@ -171,6 +174,7 @@ def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
 
 
 def _check_age(row: StackRow, now: datetime) -> StackRow:
+    """Give the row a problem if its stack has had no full scan, or none for two intervals."""
     if not row.scanned_at:
         return mark_not_scanned(row, "The stack has not been scanned fully yet.")
     limit = 2 * timedelta(minutes=row.interval_minutes or _DEFAULT_INTERVAL_MINUTES)

@@ -1,4 +1,9 @@
-"""Discovery of a Driftwarden deployment from its CloudFormation stacks."""
+"""Discovery of a Driftwarden deployment from its CloudFormation stacks.
+
+A deployment is one installation of Driftwarden. Its main stack has the buckets. One that was made from a
+configuration file also has dependent stacks, such as `Driftwarden-fleets` and `Driftwarden-scanners-3`. A
+listed stack is one that the configuration names, and a fleet is a set of stacks that it discovers.
+"""
 
 from __future__ import annotations
 

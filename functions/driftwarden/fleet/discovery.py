@@ -2,6 +2,12 @@
 
 A missing stack counts as destroyed only if its region could be listed. For example, the stacks of an account
 stay in the inventory while its reader role cannot be assumed.
+
+Terms:
+- Member: a stack in the inventory.
+- Source: one account's CloudFormation, or one cdkd state bucket.
+- Listed, unlisted: a run's listing returned the stack, or failed in the place where it was last seen.
+- Gap: a source, region or stack that discovery could not use (`DiscoveryFailure`).
 """
 
 from __future__ import annotations
@@ -141,7 +147,11 @@ class _MemberBuilder:
         )
 
     def _estimate_creation_time(self, source: StateSource, region: str) -> str:
-        """Return when a new stack appeared, or "" if it may be older than the watch of its region."""
+        """Return when a new stack appeared, or "" if it may be older than the watch of its region.
+
+        If the previous run listed the region, the stack appeared about now. After an outage, it can have
+        appeared at any time since the outage began, so that time is used.
+        """
         if not self._now:
             return ""
         if source.account in self._listed_accounts and _describe_region(source, region) not in self._gaps:
@@ -175,7 +185,11 @@ def _split_missing_members(
     listed: Mapping[StackId, FleetMember],
     now: str,
 ) -> tuple[list[FleetMember], list[FleetMember]]:
-    """Return the known stacks that could not be listed, and those that were destroyed."""
+    """Return the known stacks that could not be listed, and those that were destroyed.
+
+    A stack that the configuration no longer selects is in neither list. One that an earlier run found
+    destroyed stays in the second list while its last scan is due.
+    """
     sources = {_get_source_key(source): source for source in listings}
 
     def is_missing(member: FleetMember) -> bool:

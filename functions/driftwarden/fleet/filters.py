@@ -1,4 +1,9 @@
-"""Selects stored findings by the arguments of `status` and `history`."""
+"""Selects stored findings by the arguments of `status` and `history`.
+
+A name is a stack (`Shop`, `Shop-*`), an account, a finding id or a construct path (`Shop/Orders`). The caller
+loads the findings of `StackFilter.stacks`, calls `check_names` to reject a mistyped id or path, and then
+tests each finding with `matches`.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ class StackFilter:
     ) -> None:
         self._known = known
         self._queries = [StackQuery.parse(name, regions=regions, source=source) for name in names]
-        self.stacks = {stack for query in self._queries for stack in self._select(query)}
+        self.stacks = {stack for query in self._queries for stack in self._list_candidate_stacks(query)}
         """The stacks that can have selected findings."""
         if not names:
             self.stacks = set(filter(StackQuery.parse("*", regions=regions, source=source).allows, known))
@@ -39,11 +44,11 @@ class StackFilter:
         for query in self._queries:
             if is_finding_id(query.name):
                 known_ids = set(paths)
-                for stack in self._select(query):
+                for stack in self._list_candidate_stacks(query):
                     known_ids.update(load_supported_history(bucket, stack).record.findings_by_id)
                 complete_id(query.name, known_ids)
                 continue
-            if self._find(query):
+            if self._list_named_stacks(query):
                 continue
             if not any(contains_construct(query.name, path) for path in paths.values()):
                 raise UsageError(query.describe_unknown(self._known))
@@ -55,14 +60,14 @@ class StackFilter:
         names = [query.name for query in self._queries if query.allows(stack)]
         return any(_selects_finding(name, stack, finding_id, construct_path) for name in names)
 
-    def _select(self, query: StackQuery) -> list[StackId]:
-        if found := self._find(query):
+    def _list_candidate_stacks(self, query: StackQuery) -> list[StackId]:
+        if found := self._list_named_stacks(query):
             return found
         if is_construct_path(query.name):  # A stack with an explicit name can have any construct path.
             return list(filter(query.allows, self._known))
         raise UsageError(query.describe_unknown(self._known))
 
-    def _find(self, query: StackQuery) -> list[StackId]:
+    def _list_named_stacks(self, query: StackQuery) -> list[StackId]:
         return [stack for stack in self._known if _selects_stack(query, stack)]
 
 

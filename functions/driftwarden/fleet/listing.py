@@ -1,4 +1,8 @@
-"""Lists the stacks of a state source."""
+"""Lists the stacks of a state source.
+
+A state source is an account's CloudFormation, or a cdkd state bucket. A stack's revision is a text that
+changes with each deploy.
+"""
 
 from __future__ import annotations
 

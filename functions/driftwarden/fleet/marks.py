@@ -2,6 +2,11 @@
 
 A mark records when a run last saw a write to a service (see `scan/cloudtrail/marks.py`). If SQS was marked at
 10:00, a stack whose queues were last read at 09:00 must read them again.
+
+Each run updates two independent summaries in `RegionMarks`:
+- What must be read again? `services` has each service's mark, and `unknown_at` marks all services at once.
+- When can a write have happened? `writes` has a few time windows for each service. They contain all its
+  writes in the period `covered`. A gap is the time between two windows, in which there was no write.
 """
 
 from __future__ import annotations
@@ -36,7 +41,11 @@ _READ_LAG: Final = timedelta(seconds=60)
 
 
 def read_marks(history: EventHistory, account: str, region: str, previous: RegionMarks | None) -> RegionMarks:
-    """Add the writes since the previous run. A failed or incomplete read is returned in `problem`."""
+    """Add the writes since the previous run. A failed or incomplete read is returned in `problem`.
+
+    After a problem, both summaries start again: all services are marked, and nothing is covered. The first
+    run also marks all services. Any other run extends the previous summaries.
+    """
     now = datetime.now(UTC)
     until = format_timestamp(now)
     before = previous or RegionMarks(account=account, region=region, read_until=until)
@@ -117,7 +126,11 @@ class _WriteCollector:
 
 
 def _merge(windows: Collection[Window], now: datetime) -> list[Window]:
-    """Keep only the gaps that are longest for their age, because scans mostly ask about recent times."""
+    """Join windows until at most `_MAX_GAPS` gaps remain. The result still contains every write.
+
+    Scans mostly ask about recent times, so the gaps that are longest for their age are kept. For example, a
+    quiet hour today is preferred to a quiet hour last week.
+    """
 
     def rate_gap(gap: Window) -> float:
         start, end = map(parse_timestamp, gap)
@@ -145,6 +158,10 @@ def list_marked_services(
 
 
 def _is_marked(source: str, read_at: str, region: str, marks: Mapping[str, RegionMarks]) -> bool:
+    """Return whether a service may have had a write since `read_at`.
+
+    A global service, such as IAM, is logged in its home region. For any other, that is the stack's region.
+    """
     home = marks.get(get_source_region(source, region))
     if home is None or read_at < home.unknown_at:
         return True

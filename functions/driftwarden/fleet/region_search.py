@@ -71,7 +71,12 @@ class RegionSearch:
         self._errors: dict[str, Exception] = {}
 
     def run(self, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
-        """Return the region and the stack. For the argument and the errors, see `find_deployment`."""
+        """Return the region and the stack. Raises like `find_deployment`.
+
+        The caller's region and the cached one are searched first. All other enabled regions follow, unless:
+        - The cached region still has a complete deployment.
+        - `trusts_absence` is set, the cache says that there is no deployment, and the first step found none.
+        """
         clients = self._clients
         name = self._name
         cached = self._cache.load()
@@ -113,6 +118,7 @@ class RegionSearch:
         return regions[0]
 
     def _list_complete(self) -> list[str]:
+        """Return the regions in which the stack that was found has finished its creation."""
         return sorted(region for region, stack in self._stacks.items() if stack.has_buckets)
 
     def _search(self, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> None:

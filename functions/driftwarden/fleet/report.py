@@ -226,7 +226,11 @@ class FleetReport(VersionedModel):
 
     @classmethod
     def parse(cls, body: bytes) -> Self:
-        """Parse one stack at a time. The JSON values of a whole report take several times its size."""
+        """Parse one stack at a time. The JSON values of a whole report take several times its size.
+
+        `to_json_bytes` writes each row of `stacks` on its own line. The report is first parsed with that list
+        emptied, and then each line is. A body with no such list is parsed as a whole.
+        """
         if not (match := _STACK_LIST.search(body)):
             return super().parse(body)
         start = match.start(1)

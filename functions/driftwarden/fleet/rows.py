@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import replace
 
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -10,6 +11,7 @@ from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory, LastScan
 from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.fleet.report import FindingRow, StackRow
+from driftwarden.notifications.causes import Update
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.display import format_suppression
 from driftwarden.reports.document import ScannerInfo
@@ -52,10 +54,18 @@ def build_row(history: FindingHistory) -> StackRow:
         interval_minutes=scanner.interval_minutes,
         state_uri=history.state_uri,
         alert_due=bool(history.sent.incidents) or any(update.is_due for update in updates),
-        alerted_at=dict(sorted(((u.period, u.status.at) for u in updates if u.period), reverse=True)),
+        alerted_at=_find_oldest_alerts(updates),
         used_rules=history.used_rules,
+        # Without a stored `logged` field, nothing shows that the event log has the history's events.
         is_logged="logged" in history.model_fields_set and not history.pending_events,
     )
+
+
+def _find_oldest_alerts(updates: Iterable[Update]) -> dict[str, str]:
+    """Return the time of the oldest alert for each reminder period: a severity, or `weekly`."""
+    alerts = [(update.period, update.status.at) for update in updates if update.period]
+    # The last pair of each period wins, so the oldest is sorted last.
+    return dict(sorted(alerts, reverse=True))
 
 
 def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> FindingRow:

@@ -1,4 +1,10 @@
-"""Loads the status of all watched stacks, and finds the unwatched ones in the caller's account."""
+"""Loads the status of all watched stacks, and finds the unwatched ones in the caller's account.
+
+Terms:
+- Watched: the configuration lists the stack or an ancestor, or a fleet has discovered it.
+- Excluded: the rule file stops the fleets from scanning it. Its last findings are still shown.
+- Summary: the `FleetReport` that a fleet's last run stored. It has a row for each stack.
+"""
 
 from __future__ import annotations
 
@@ -117,6 +123,7 @@ def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[s
     keys = (entry["Key"] for entry in reports.list_objects(RULE_RECORDS))
     records = map_concurrently(lambda key: reports.load(key, RuleRecord), keys)
     for record in filter(None, records):
+        # If a stack was last scanned before the file changed, a new rule may still match there.
         if record.changed_at > oldest:
             continue
         for key, text in record.rules.items():
@@ -218,6 +225,7 @@ def _get_row_source(row: StackRow) -> StateSource | None:
     """Return where a scan last read the stack, or None if none did."""
     if row.state_uri and row.source == SourceKind.CLOUDFORMATION:
         return _get_region_source(row.region)
+    # cdkd's state is below `s3://BUCKET/PREFIX/STACK/`.
     bucket, _, key = row.state_uri.removeprefix("s3://").partition("/")
     prefix, found, _ = key.rpartition(f"/{row.stack}/")
     if not found:

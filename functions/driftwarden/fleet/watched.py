@@ -102,6 +102,7 @@ def _find_mismatch(inventory: StackInventory, query: StackQuery) -> str:
     lineage = StackRef(query.name, "").lineage
 
     def matches(values: Sequence[str], patterns: Sequence[str]) -> bool:
+        """Return whether any value matches. A part that the query leaves empty rules nothing out."""
         return not any(values) or any(fnmatchcase(value, glob) for value in values for glob in patterns)
 
     if not matches(lineage, fleet.include):

@@ -1,4 +1,9 @@
-"""The wording, order and summaries of findings, shared by all formats and alerts."""
+"""The wording, order and summaries of findings, shared by all formats and alerts.
+
+Terms:
+- Addition, child: something attached to a resource that no stack declares, such as a subscription.
+- Gap: a path that was not compared. It is quiet if the user cannot fix it, or it is acknowledged.
+"""
 
 from __future__ import annotations
 
@@ -116,6 +121,7 @@ def format_difference(finding: Finding) -> str:
     """Format both values as truncated JSON, or "" without any. Long lists show only what differs."""
     if not (sides := get_sides(finding, ("from", "to"))):
         return ""
+    # With an empty path, the summary is the line `: OLD -> NEW`, or `:` and then a line for each element.
     first, *elements = format_change_summary(summarize_change("", sides, max_elements=_MAX_LIST_ELEMENTS))
     return " ".join(map(str.strip, elements)) or first.strip().removeprefix(": ")
 
@@ -181,7 +187,11 @@ def format_resource(item: Finding | ResourceResult) -> str:
 
 
 def list_quiet_gaps(resource: ResourceResult) -> list[Gap]:
-    """Return the gaps that need no action: permanent and acknowledged ones."""
+    """Return the gaps that need no action: permanent and acknowledged ones.
+
+    A resource whose id could not be resolved was never read. It gets one gap with the empty path, which
+    stands for all of it.
+    """
     gaps = [gap for gap in resource.gaps if gap.acknowledged_by or not gap.fixable]
     has_unknown_id = resource.cause is NotComparedCause.UNRESOLVED_TOKEN and not gaps
     level = resource.potential_severity or SeverityLevel.HIGH

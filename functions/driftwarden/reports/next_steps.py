@@ -1,4 +1,8 @@
-"""The recommended actions for findings, shared by alerts, reports and `explain`."""
+"""The recommended actions for findings, shared by alerts, reports and `explain`.
+
+A finding without a `path` is a deleted resource. The gate is the workflow that reverts a finding after a
+second person approves. `accept` tolerates one live value, and `ignore` adds a rule to the rule file.
+"""
 
 from __future__ import annotations
 
@@ -28,8 +32,8 @@ from driftwarden.secrets import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100
-_REASON: Final = "undo drift"
-_KEEP_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
+_REVERT_REASON: Final = "undo drift"
+_SUPPRESS_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
 _REPAIR: Final = "CloudFormation reports {status}, so undo the change by hand, or repair the stack first"
 _DRIFTWARDEN: Final = ManagingTool(
     "Driftwarden", "", "It never reverts its own stacks, so restore the value by hand"
@@ -55,7 +59,7 @@ class StackCommands:
 
     `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
     `account` is set if a scanner watches the stack. `is_own` marks a stack of a Driftwarden deployment.
-    `failed_status` is that of `StateOrigin`. With it, no step offers a revert, `accept`, `keep` or a deploy.
+    `failed_status` is set for a failed stack. Then no step offers a revert, `accept`, `keep` or a deploy.
     """
 
     ref: StackRef
@@ -99,7 +103,11 @@ class StackCommands:
         return find_managing_tool(self.ref)
 
     def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
-        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
+        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more.
+
+        Advice replaces the revert for a leaked access key, a failed stack, a stack that a tool manages, and a
+        value that cannot be restored. The first of these that applies is used.
+        """
         if finding.severity.is_leaked_key:
             yield NextStep(REPLACE_LEAKED_KEY)
         elif self.failed_status:
@@ -114,12 +122,16 @@ class StackCommands:
             yield NextStep("Revert with your own permissions", self._format_revert(finding))
         if finding.path and not finding.severity.is_leaked_key:
             if not self.failed_status:
-                yield NextStep("Accept", self._format_keep("accept", finding))
-            yield NextStep("Ignore", self._format_keep("ignore", finding))
+                yield NextStep("Accept", self._format_suppress_command("accept", finding))
+            yield NextStep("Ignore", self._format_suppress_command("ignore", finding))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
         """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
+
+        A failed stack gets only advice on recovery and repair. For any other, the order is: deletions that no
+        revert undoes, the commands of each other finding, the gate's input, and where to find the remaining
+        commands.
 
         Args:
             findings: Unsuppressed findings, most important first.
@@ -138,7 +150,7 @@ class StackCommands:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
                 name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
-                yield NextStep(f"To accept {name}", self._format_keep("accept", finding))
+                yield NextStep(f"To accept {name}", self._format_suppress_command("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
 
@@ -148,7 +160,7 @@ class StackCommands:
             name = shorten(format_location(first), _MAX_LOCATION_LENGTH)
             yield NextStep(
                 f"To request the revert of {name} without the CLI, start the `revert` state machine with",
-                json.dumps({"findings": [first.id], "reason": _REASON}),
+                json.dumps({"findings": [first.id], "reason": _REVERT_REASON}),
             )
         if len(changes) > MAX_ADVISED_FINDINGS:
             yield NextStep(
@@ -178,10 +190,13 @@ class StackCommands:
         if not finding.path:
             return
         yield NextStep(
-            "If it is intended, update the template, or accept it", self._format_keep("accept", finding)
+            "If it is intended, update the template, or accept it",
+            self._format_suppress_command("accept", finding),
         )
         if self.account:  # `ignore` needs the results of a scanner.
-            yield NextStep("If a tool keeps making this change", self._format_keep("ignore", finding))
+            yield NextStep(
+                "If a tool keeps making this change", self._format_suppress_command("ignore", finding)
+            )
         # A report cannot tell a mask in the state from a value that the scan redacted.
         if finding.expected == MASK:
             yield NextStep(
@@ -192,13 +207,15 @@ class StackCommands:
     def _format_revert(self, finding: Finding) -> str:
         return self.format_drift("--revert", "--only", finding.id)
 
-    def _format_keep(self, verb: str, finding: Finding) -> str:
+    def _format_suppress_command(self, verb: str, finding: Finding) -> str:
         """Return an `accept` or `ignore` command. Both show the change and ask first."""
         arguments = [verb, finding.id]
         if verb == "ignore" and finding.status and finding.status.tool_role:
             # The command may be pasted hours later, when someone else has written the value.
             arguments += ["--by", finding.status.tool_role]
-        return format_cli_command(self.deployment, *arguments, "--reason", _KEEP_REASONS[verb], *self.options)
+        return format_cli_command(
+            self.deployment, *arguments, "--reason", _SUPPRESS_REASONS[verb], *self.options
+        )
 
     def format_stack_command(self, verb: str) -> str:
         """Return a `scan` or `explain` command for the stack."""
@@ -218,7 +235,7 @@ class StackCommands:
 
 def format_revert_request(gate: str, finding_id: str) -> str:
     """Return the command that asks the approvers of the deployment `gate` to revert a finding."""
-    return format_cli_command(gate, "revert", "request", finding_id, "--reason", _REASON)
+    return format_cli_command(gate, "revert", "request", finding_id, "--reason", _REVERT_REASON)
 
 
 def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) -> tuple[str, ...]:
@@ -281,7 +298,7 @@ def format_deletion_advice(stack: StackRef, resource_type: str, failed_status: s
     Args:
         stack: The resource's stack.
         resource_type: CloudFormation type name, which determines the recovery options.
-        failed_status: See `StateOrigin`. The advice for a failed stack has no deploy.
+        failed_status: Set for a failed stack, such as `DELETE_FAILED`. The advice then has no deploy.
     """
     if failed_status:
         steps = [*_iter_recovery_steps([resource_type]), NextStep(_REPAIR.format(status=failed_status))]

@@ -2,6 +2,9 @@
 
 A Pydantic instance takes about ten times the memory of a dataclass with slots, and a stack can have 10,000
 findings. Each record is therefore validated by a temporary model and then converted.
+
+For example, a field of the type `Annotated[Gap, Record(path=_StoredPath)]` holds a `Gap`. In JSON, it is an
+object with camelCase keys, whose `path` is a text such as `Tags.team`.
 """
 
 from dataclasses import MISSING, fields, is_dataclass

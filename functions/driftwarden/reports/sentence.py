@@ -2,6 +2,12 @@
 
 Names and values come from the redacted finding. Whoever edits a resource chooses them, so a sentence quotes
 only short, plain ones. It has no mask, markup, URL, mention or control character.
+
+A sentence has one or both of these parts:
+- The change, from the values: `PubliclyAccessible changed from false to true`.
+- The consequence, from the reason of the severity rule: `the database has a public address`.
+
+Ids such as `P-SG-ADMIN` name the built-in severity rules.
 """
 
 from __future__ import annotations
@@ -61,6 +67,9 @@ def _summarize_without_values(finding: Finding) -> str:
 def summarize_finding(finding: Finding) -> str:
     """Return a sentence without final punctuation. It is the same in every scan of the same values.
 
+    Deletions, open ports and some additions have their own wording. Any other sentence states the change. The
+    consequence comes first if it matters more, or if a value is an object or a list and cannot be quoted.
+
     Examples:
         `port 22 is open to the internet`, `the table was deleted`, `tag team was added`,
         `VisibilityTimeout changed from 30 to 60`. Where the consequence matters more, the change follows
@@ -74,6 +83,7 @@ def summarize_finding(finding: Finding) -> str:
         # The child's name is left out, so that one script's additions read the same in every stack.
         path = finding.path[:1]
         if len(finding.path) > 1:
+            # An index in place of the name is printed as "an entry of".
             path = (*path, 0)
         change = Change(path, ABSENT, {})
     else:
@@ -184,6 +194,7 @@ def _describe_deletion(resource_type: str) -> str:
 
 
 def _describe_change(change: Change, kind: Kind) -> str:
+    """Describe the values, as in `Timeout changed from 3 to 30`. Only plain values are quoted."""
     path = change.path
     name = _format_name(change.path)
     old = _format_value(change.expected)
@@ -196,6 +207,7 @@ def _describe_change(change: Change, kind: Kind) -> str:
     if change.live is ABSENT:
         return f"{name} was removed"
     if change.expected is ABSENT:
+        # A text in a list is its own name in the path, so "x was set to x" would say nothing.
         is_setting = new and not _is_tag(path) and isinstance(path[-1], str) and path[-1] != change.live
         if is_setting:
             return f"{name} was set to {new}"

@@ -1,4 +1,8 @@
-"""Formats a stack's results as styled terminal lines, with control characters escaped."""
+"""Formats a stack's results as styled terminal lines, with control characters escaped.
+
+A gap is one path that was not compared. A resource's `cause` says why its comparison was incomplete, which
+can concern a part of it or all of it.
+"""
 
 from __future__ import annotations
 
@@ -148,7 +152,7 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
     resources = list(filter(is_incomplete, sort_uncompared(report.resources)))
     if not resources:
         return
-    failed = [r for r in resources if _is_uncompared(r)]
+    failed = [r for r in resources if _is_wholly_uncompared(r)]
     if failed:
         heading = (
             f"  {_format_count(resources, 'resource')} NOT fully compared — "
@@ -200,7 +204,12 @@ def _format_unsupported(report: StackReport) -> Iterator[StyledLine]:
         yield StyledLine(f"    ? {format_resource(resource)}{_format_reason(resource)}", "dim")
 
 
-def _is_uncompared(resource: ResourceResult) -> bool:
+def _is_wholly_uncompared(resource: ResourceResult) -> bool:
+    """Return whether no value of a resource was compared.
+
+    A `cause` means that, except in three cases that affect only some values: a reference in a property could
+    not be resolved, its lookup was refused, or a collection of child resources could not be listed.
+    """
     if resource.cause is NotComparedCause.UNRESOLVED_TOKEN:
         return not resource.references_unresolved  # Then the unknown value is a part of its id.
     if resource.cause in (None, NotComparedCause.REFUSED):
@@ -209,7 +218,7 @@ def _is_uncompared(resource: ResourceResult) -> bool:
 
 
 def _is_partly_compared(resource: ResourceResult) -> bool:
-    return bool(resource.gaps or resource.cause) and not _is_uncompared(resource)
+    return bool(resource.gaps or resource.cause) and not _is_wholly_uncompared(resource)
 
 
 def _is_nested(resource: ResourceResult) -> bool:
@@ -272,7 +281,7 @@ def format_coverage(report: StackReport) -> str:
     attempted = [r for r in report.resources if r.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)]
     fully_checked = len(attempted) - len(partly)
     if partly:
-        failed = sum(map(_is_uncompared, partly))
+        failed = sum(map(_is_wholly_uncompared, partly))
         kinds = []
         if len(partly) > failed:
             kinds.append(f"{len(partly) - failed} only partially compared")

@@ -1,4 +1,8 @@
-"""Loads and stores the rule file, which has the ignore rules."""
+"""Loads and stores the rule file, which has the ignore rules.
+
+It is one of the control objects, as are the acceptances. Those of CloudFormation stacks are in the
+deployment's control bucket, and those of cdkd stacks are in cdkd's state bucket.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Find the snapshots and histories that a deployment's scanners store."""
+"""Find the snapshots and histories that a deployment's scanners store.
+
+With this data from the reports bucket, a command gets the same result as a scheduled scan:
+- Snapshot: the values that a template omits, as an earlier scan read them.
+- Finding history: a stack's findings, with the author (the IAM role) of each value, if it is confirmed.
+- Marks: a fleet's summary of CloudTrail's event history, which shows when each service had writes.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 It records where it searched, what it skipped and what it could not read. The output names all three, so that
 a stack which was never seen does not look clean.
+
+cdkd deploys CDK apps without CloudFormation, and keeps the stacks of all regions in one S3 state bucket.
+CloudFormation needs a query in each region.
 """
 
 from __future__ import annotations
@@ -189,7 +192,11 @@ class SourceSearch:
         return ""
 
     def _list_regions(self, kind: SourceKind) -> Sequence[str | None]:
-        """Return the regions to search in a source, or nothing if it is skipped or unreadable."""
+        """Return the regions to search in a source, or nothing if it is skipped or unreadable.
+
+        What a missing state bucket means depends on the options. If the user named the bucket, it is recorded
+        as a failure. Otherwise, it is raised with `--source cdkd`. Without either option, cdkd is skipped.
+        """
         if kind in self._skip_reasons:
             return ()
         if kind is SourceKind.CLOUDFORMATION:

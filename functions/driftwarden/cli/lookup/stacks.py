@@ -1,4 +1,8 @@
-"""Finds the stacks that a command line names, in both sources and in the selected regions."""
+"""Finds the stacks that a command line names, in both sources and in the selected regions.
+
+The sources are CloudFormation and cdkd, a tool that deploys CDK apps without it. A root stack is one that is
+not nested in another.
+"""
 
 from __future__ import annotations
 
@@ -99,6 +103,7 @@ class StackSearch:
         if stack := find_stack(ids, (StackId.from_ref(ref, account) for ref in refs)):
             return stack.ref
         if not names and not self.sources.regions:
+            # An id does not show its region, so search once more in all of them.
             self.sources.regions = (ALL_REGIONS,)
             return self.find_owner(ids)
         raise self.sources.build_not_found_error(StackQuery(ids[0]).describe_unknown(()))
@@ -125,17 +130,23 @@ class StackSearch:
 
         has_pattern = any(is_pattern(StackQuery.parse(name).name) for name in names)
         are_all_cdkd = all(ref.source is SourceKind.CDKD for ref in refs)
+        # A cdkd user may have no access to CloudFormation. If each name was found, that is only a warning.
         if are_all_cdkd and not has_pattern:
             self.sources.downgrade_failures(SourceKind.CLOUDFORMATION)
         return list(dict.fromkeys(refs))
 
     def _select_by_name(self, text: str, *, nested: bool) -> list[StackRef]:
+        """Return the stacks of one argument: a finding id, a construct path, or a name or pattern.
+
+        A name that the default region lacks is also searched where Driftwarden's scanners have seen it.
+        """
         query = StackQuery.parse(
             text, regions=self._session.regions or (), source=self._session.options.source
         )
         if query.account and query.account != self._session.clients.account_id:
             raise UsageError(f"{text} is in another account. Add --role-arn with a role there.")
         name = query.name
+        # The account is checked now, and the ids from `_to_stack_ids` have none to match.
         query = replace(query, account="")
         if is_finding_id(text):
             return [self.find_owner([text])]

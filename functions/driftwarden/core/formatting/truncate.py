@@ -63,6 +63,7 @@ def format_excerpt_pair(before: Any, after: Any) -> tuple[str, str]:
 
 def find_excerpt_start(first: str, second: str) -> int:
     """Return an index shortly before the first difference between two texts."""
+    # A binary search finds the shortest prefix that differs. The common prefix is one character shorter.
     lengths = range(min(len(first), len(second)) + 1)
     common_length = bisect_left(lengths, True, key=lambda length: first[:length] != second[:length]) - 1
     return max(common_length - _CONTEXT_LENGTH, 0)

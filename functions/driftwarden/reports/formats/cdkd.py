@@ -1,4 +1,10 @@
-"""The output of `drift --json`. It has the shape of `cdkd drift --json`, in which a list is one value."""
+"""The output of `drift --json`. It has the shape of `cdkd drift --json`, in which a list is one value.
+
+cdkd is a tool that deploys CDK apps, and scripts that read its output must keep working. A stack's object has
+groups, such as `drifted` and `clean`, which are lists of entries. One resource can be in several groups.
+
+Driftwarden has a finding for each element, such as `Tags.team`. Here, those are joined into one for `Tags`.
+"""
 
 from __future__ import annotations
 
@@ -125,6 +131,7 @@ def _iter_ignored(findings: Sequence[Finding]) -> _Entries:
         suppression = finding.suppression
         if not suppression:
             continue
+        # `recheck_at` marks a likely side effect of a deploy, which is ignored until a later scan checks it.
         if suppression.recheck_at or suppression.kind in (SuppressionKind.RULE, SuppressionKind.NOT_SELECTED):
             changes.append(serialize_change(finding) | {"reason": suppression.reason})
     if changes:

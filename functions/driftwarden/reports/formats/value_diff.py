@@ -45,6 +45,10 @@ def format_diff_side(value: Any, other: Any) -> list[DiffLine]:
 def _iter_lines(
     value: Any, other: Any, indent: str = "", label: str = "", comma: str = ""
 ) -> Iterator[DiffLine]:
+    """Yield `value` as indented JSON. Each member is compared with its counterpart in `other`.
+
+    `label` precedes the first line, as in `"Name": `, and `comma` follows the last.
+    """
     is_changed = type(value) is not type(other)
     if isinstance(value, dict) and value:
         brackets = "{}"
@@ -77,6 +81,7 @@ def _match_items(items: list[Any], others: list[Any]) -> list[Any]:
                 partners[index] = other
         return partners
 
+    # Equal items are paired first, so that an edited item with the same name cannot take their partner.
     for get_key in (_serialize, _get_identity):
         candidates: dict[str, deque[Any]] = defaultdict(deque)
         for other in others:

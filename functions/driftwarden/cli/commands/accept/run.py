@@ -1,4 +1,11 @@
-"""The `accept` command: accept one finding by its id, or withdraw that."""
+"""The `accept` command: accept one finding by its id, or withdraw that.
+
+An acceptance suppresses a finding while it has one live value, so it must record the value that the user saw.
+That comes from the scanner's stored report if the finding is open there, and otherwise from a new scan.
+
+A scanner stores a finding twice. `stored.finding` is in a report, and has the redacted values.
+`stored.tracked` is in the finding history, and has its state and hashes.
+"""
 
 from __future__ import annotations
 
@@ -125,7 +132,7 @@ class _AcceptCommand:
         control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
         out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
         out.print_line(f"To withdraw it: {self._format_command('accept', finding.id, '--withdraw')}")
-        if self._run_scanner() and self._is_open():
+        if self._run_scanner() and self._is_still_open():
             out.warn("The value has changed since, so the finding is still open. Review its new alert.")
         return SUCCESS
 
@@ -153,7 +160,10 @@ class _AcceptCommand:
         return open_control_store(owner, name, stack.account)
 
     def _get_reported_finding(self) -> _ReviewedFinding | None:
-        """Return the finding as the last scan reported it, because a responder cannot read resources."""
+        """Return the finding as the last scan reported it, because a responder cannot read resources.
+
+        None means that no scanner has it as open or suppressed, so the caller must scan.
+        """
         tracked = self.stored.tracked
         finding = self.stored.finding
         report = self.stored.report
@@ -168,8 +178,10 @@ class _AcceptCommand:
             scope = tracked.evidence.expectation.acceptance_scope
         if not (finding and report and report.state):
             raise self._build_outdated_report_error()
+        # The user reviews the report's value, so it must be the one that the history has.
         if not (scope and has_redacted_value(tracked.digest, finding)):
             raise self._build_outdated_report_error()
+        # All masked values look alike, so without an alert the user cannot know that this is a new one.
         if finding.is_masked and self._has_unsent_change(tracked):
             raise UsageError(
                 f"The masked value changed again at {tracked.timeline.since}, and no alert has said so yet. "
@@ -215,7 +227,7 @@ class _AcceptCommand:
         scope = digest_scope(state.records[finding.logical_id], finding.path)
         return _ReviewedFinding(finding, finding.value_hash, scope, state.origin.stack_arn)
 
-    def _is_open(self) -> bool:
+    def _is_still_open(self) -> bool:
         if self.reports is None:
             return False
         history = load_history(self.reports, self.stored.stack).record

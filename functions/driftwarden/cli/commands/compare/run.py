@@ -1,4 +1,11 @@
-"""The `compare --jsonl` command: compare recorded and live properties without calling AWS."""
+"""The `compare --jsonl` command: compare recorded and live properties without calling AWS.
+
+Terms:
+- Case: one input line, with a resource's declared properties (the record) and its live ones.
+- Baseline: the expected values, and what is needed to mask their secrets.
+- Gap: a path that could not be compared.
+- Verdict: the output line of a case.
+"""
 
 from __future__ import annotations
 

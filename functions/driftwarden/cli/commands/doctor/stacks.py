@@ -1,4 +1,7 @@
-"""The `doctor` checks that each listed stack exists, and that each existing stack is watched."""
+"""The `doctor` checks that each listed stack exists, and that each existing stack is watched.
+
+A listed stack is one that the configuration names. A watched stack is listed, or discovered by a fleet.
+"""
 
 from __future__ import annotations
 
@@ -50,6 +53,7 @@ def _check_state_bucket(
     recorded = set(
         open_source(SourceKind.CDKD, clients, state_bucket=bucket, state_prefix=prefix).list_stacks()
     )
+    # cdkd's legacy state has no region, so it matches a stack in any region.
     missing = ", ".join(
         f"{scanner.name} ({scanner.region})"
         for scanner in scanners

@@ -81,7 +81,7 @@ def scan_and_report(
     if sources:
         only = sources[0].settings.only
 
-    def record_reports(reports: Iterable[StackReport]) -> Iterator[StackReport]:
+    def tally_reports(reports: Iterable[StackReport]) -> Iterator[StackReport]:
         for report in reports:
             warn_unmatched_paths(session, only, [report])
             if report not in unreadable:
@@ -89,6 +89,7 @@ def scan_and_report(
             # The text report includes its warnings; any other output would hide them from the user.
             if session.out.json or options.output_file:
                 warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
+            # A report has no origin if the stack's state could not be loaded.
             has_failed = report.origin is None and report not in unreadable
             if has_failed:
                 exit_codes.add(FAILED)
@@ -96,14 +97,14 @@ def scan_and_report(
                 exit_codes.add(compute_exit_code([report], options.fail_on))
             yield report
 
-    tracked = [
+    sources_to_scan = [
         replace(source, settings=replace(source.settings, rule_use=rule_usage))
         for source in sources
         if source.refs
     ]
     with session.out.show_progress("reading") as progress:
-        reports = scan_sources(tracked, progress, _select_preview(session, options, tracked))
-        _write_reports(session, options, record_reports(chain(reports, unreadable)))
+        reports = scan_sources(sources_to_scan, progress, _select_preview(session, options, sources_to_scan))
+        _write_reports(session, options, tally_reports(chain(reports, unreadable)))
 
     _warn_about_unused_rules(session, options, rule_usage)
     if options.all_stacks:

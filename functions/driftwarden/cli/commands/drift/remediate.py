@@ -49,6 +49,8 @@ def remediate_stacks(
 
     loaded = load_states(session, refs, raise_errors=len(refs) == 1)
     only, loaded = apply_selector(settings.only, loaded)
+    # Both actions also cover the unsettled properties, which a failed cdkd update may have changed. Only an
+    # acceptance may use a resource that was read in part, because a revert needs a complete read.
     settings = replace(settings, only=only, includes_unsettled=True, allows_partial_reads=options.accept)
     if options.revert and any(only.paths.values()):
         # Without authors, no `by` rule hides a value, so the user can revert one by naming it.

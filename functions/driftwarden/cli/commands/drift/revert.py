@@ -1,6 +1,9 @@
 """`drift --revert` for one scanned stack: prints the plan, applies it, and reports the drift that remains.
 
 A selected path is one that `--only` names, such as `Tags` in `--only Orders:Tags`.
+
+A job has the writes to one resource. A removal deletes a live value that the template does not declare. A
+safeguard keeps a value whose revert could do damage.
 """
 
 from __future__ import annotations
@@ -36,13 +39,18 @@ _NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.
 
 
 def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackScanDetails) -> int:
-    """Print the plan of one stack, apply it if the user agrees, and return the exit code."""
+    """Print the plan of one stack, apply it if the user agrees, and return the exit code.
+
+    A dry run succeeds. So does a plan that the user declines, unless paths were selected. Otherwise, the code
+    is PARTIAL if a write failed or was refused, a value had to stay, or a selected path may still differ.
+    """
     plan = plan_stack(scanned)
     settings = scanned.settings
     selected_paths = ResourceSelector(
         paths={name: paths for name, paths in settings.only.paths.items() if paths}
     )
     # An undeclared value is removed only with --remove-undeclared, or if --only names its path.
+    # An empty selector would select everything, so None stands for no removals.
     removals = selected_paths or None
     if options.remove_undeclared:
         removals = SELECT_ALL

@@ -137,6 +137,13 @@ class _SettingsBuilder:
         self._options = options
 
     def build(self, source: CommandSession) -> ScanSettings:
+        """Return the settings for the stacks of one source.
+
+        A strict scan uses the scanners' snapshots, and counts undeclared values and template mismatches as
+        drift. CloudFormation stacks are always scanned that way, and cdkd stacks with `--strict`. Any other
+        scan needs the scanners' data only to accept or revert, or to find the author for an ignore rule with
+        `by`.
+        """
         options = self._options
         # The lenient default exists only to agree with `cdkd drift`.
         strict = options.strict or source.store.kind is not SourceKind.CDKD

@@ -1,4 +1,12 @@
-"""Scan many stacks with bounded memory, in batches."""
+"""Scan many stacks with bounded memory, in batches.
+
+Terms:
+- Group: stacks whose resources are read together.
+- Batch: one or two groups whose reports are built together, once all their secrets are known.
+- Preview: a short result without text values, which is safe to print before the batch ends.
+
+A stack whose state cannot be loaded passes through as a `StackReport`, in place of its `StackState`.
+"""
 
 from __future__ import annotations
 
@@ -159,6 +167,7 @@ def _load_groups(stacks: SourceStacks, *, starts_early: bool, raise_errors: bool
     early_count = 0
     if starts_early:
         early_count = min(int(len(refs) * _EARLY_SHARE), _MAX_EARLY_STACKS)
+    # For 40 stacks with 2 early ones, the boundaries are 0, 2, 16, 32 and 40.
     boundaries = sorted({*range(0, len(refs), MAX_CONCURRENT_LOADS), early_count, len(refs)})
     group: list[StackState | StackReport] = []
     resources = 0

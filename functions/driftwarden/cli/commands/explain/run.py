@@ -70,6 +70,7 @@ def run_explain(options: ExplainOptions) -> int:
 
 
 def _explain_resource(session: CommandSession, options: ExplainOptions) -> int:
+    """Scan the resource, and print it with its history. If the scan fails, use the stored report."""
     bucket = find_reports_bucket(session)
     stored = _find_stored(session, options, bucket)
     stack = stored.stack
@@ -150,6 +151,7 @@ def _scan(
     scan = scan_single_resource(state, record, session.clients, settings=settings, redactor=session.redactor)
     (resource,) = scan.report.resources
     if resource.cause is NotComparedCause.READ_FAILED and stored.finding and not scan.report.findings:
+        # The stored finding says more than a failed read, and this error makes the caller show it.
         raise ReadError(resource.reason)
 
     events = open_event_history(bucket, session.clients)

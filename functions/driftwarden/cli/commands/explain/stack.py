@@ -1,4 +1,12 @@
-"""`explain STACK`: whether a stack is watched, what was found, and why each finding did or did not alert."""
+"""`explain STACK`: whether a stack is watched, what was found, and why each finding did or did not alert.
+
+A stack's `target` is what scans it: its own scanner, that of an ancestor, or a fleet. It is None if nothing
+does. With `--reports-bucket`, the deployment is not looked up, so None can also mean that the scanner is
+unknown.
+
+In a finding history, `scanned_at` is the last full scan, and `updated_at` is the last scan of any kind. Each
+is empty if there was none.
+"""
 
 from __future__ import annotations
 

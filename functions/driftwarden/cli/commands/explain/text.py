@@ -177,6 +177,7 @@ def _offer_keep(
 ) -> Iterator[NextStep]:
     """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
     ref = commands.ref
+    # Only an acceptance has a time, `at`. An accepted value still belongs in the template.
     accepted = [f for f in details.report.findings if f.suppression and f.suppression.at]
     values = [item for item in (*findings, *accepted) if item.path and item.kind is not Kind.ADDITION]
     if not values or commands.tool or commands.failed_status:

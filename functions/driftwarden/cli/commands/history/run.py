@@ -1,4 +1,8 @@
-"""The `history` command: the event log, across stacks and time."""
+"""The `history` command: the event log, across stacks and time.
+
+Scanners and the approval gate each write a log in S3. A scanner first saves its events in the stack's finding
+history, where they are pending until it copies them to the log. This command reads all three.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,10 @@ _NO_LAST_DAY: Final = "~"
 
 
 def run_history(options: HistoryOptions) -> int:
-    """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes."""
+    """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes.
+
+    For example, `2026-01-31` as `until` includes that whole day. An empty one sets no limit.
+    """
     session = create_session(options, prints_document=options.as_json, regions=options.regions)
     bucket = require_reports_bucket(session)
     since = options.since

@@ -1,4 +1,8 @@
-"""Finds the paths that a role is changing, for `ignore --by`."""
+"""Finds the paths that a role is changing, for `ignore --by`.
+
+The role need not be confirmed as the author yet. A finding's `tool_role` is the confirmed or only possible
+author of its current value, unless that is critical. `possible_role` is the author of one recent edit.
+"""
 
 from __future__ import annotations
 

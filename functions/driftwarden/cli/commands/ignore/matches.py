@@ -1,4 +1,8 @@
-"""Finds and prints the stored findings that ignore rules hide, for review before the rule file changes."""
+"""Finds and prints the stored findings that ignore rules hide, for review before the rule file changes.
+
+A `StoredFinding` has two parts. `tracked` comes from the finding history, and gives the location. `finding`
+comes from a report, and gives the values. A report is loaded only if the location matches.
+"""
 
 from __future__ import annotations
 

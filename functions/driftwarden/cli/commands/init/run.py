@@ -95,6 +95,7 @@ def _find_stack_groups(session: CommandSession, names: Sequence[str]) -> dict[St
 def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
     """Map each outermost selected stack to its state and that of its nested stacks, which share a scanner."""
     selected = sorted(refs)
+    # An ancestor's name is a prefix of the nested stack's, so the outermost one sorts first.
     roots = {ref: next(filter(ref.is_nested_in, selected), ref) for ref in selected}
     groups: dict[StackRef, list[StackState]] = {root: [] for root in roots.values()}
     for ref, state in zip(roots, load_states(session, list(roots), raise_errors=False), strict=True):

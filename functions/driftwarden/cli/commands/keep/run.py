@@ -1,4 +1,9 @@
-"""`driftwarden keep`: scan a stack, patch its template and print the result."""
+"""`driftwarden keep`: scan a stack, patch its template and print the result.
+
+To keep an edit is to write its live value into the template. A handwritten template gets a diff, which
+`--write` applies. A generated one, such as a CDK app's, gets advice on what to set in the app. A nested stack
+has its own template, so each of its edits is refused with the command that keeps it.
+"""
 
 from __future__ import annotations
 

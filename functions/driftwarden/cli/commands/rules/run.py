@@ -69,7 +69,7 @@ def store_rules(options: LocalFileOptions) -> int:
     stored = control.fetch_rule_file()
     old_body = get_rule_file_body(stored)
     uri = control.ignore_rules_uri
-    if body.splitlines() == (old_body).splitlines():
+    if body.splitlines() == old_body.splitlines():
         session.out.print_line(f"{uri} already has this content.")
         return SUCCESS
 

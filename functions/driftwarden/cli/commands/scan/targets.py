@@ -1,4 +1,9 @@
-"""Decides which scanners and fleets `scan` starts, so that no stack is scanned twice."""
+"""Decides which scanners and fleets `scan` starts, so that no stack is scanned twice.
+
+A listed stack is named in the configuration, and its scanner also scans its nested stacks. A discovered stack
+belongs to a fleet. For example, `scan Shop` starts one scan if Shop is listed. If Shop is discovered, it also
+starts one for the nested stack `Shop~Network`.
+"""
 
 from __future__ import annotations
 
