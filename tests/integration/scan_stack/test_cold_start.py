@@ -24,7 +24,7 @@ EAGER_MODULES: Final = {
 LAZY_MODULES: Final = {
     "driftwarden.notifications.alert.message": "most scans send no alert",
     "driftwarden.cli": "the scanner does not use the CLI",
-    "driftwarden.notifications.dispatcher": "most stacks have no sinks",
+    "driftwarden.notifications.sinks.base": "most stacks have no sinks",
     "driftwarden.remediation.permissions.actions": "only assumed roles need a session policy",
     "driftwarden.resources.services.s3": "service modules are imported on first use",
     "driftwarden.reports.formats.csv": "one format is written",
