@@ -20,6 +20,8 @@ RUN_FIRST: Final = (
     "e2e/test_single_template.py",
     "integration/notifications/test_alert_sequences.py",
     "e2e",
+    "integration/remediation/write/test_revert_invariant.py",
+    "integration/coordinate_fleet",
     "integration/infra",
     "integration/secrets",
     "integration/state",
