@@ -11,10 +11,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from driftwarden.compare.blocks import is_disabled, is_empty
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.values import ValueComparator, is_disabled, is_empty
+from driftwarden.compare.values import ValueComparator
 from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 
 

@@ -13,20 +13,15 @@ is empty, the child has no identifying fields, as with the only policy of a buck
 
 from __future__ import annotations
 
-import glob
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from fnmatch import fnmatchcase
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
 from driftwarden.compare.canonical.arns import SECRET_SUFFIX
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy, normalize_policy
-from driftwarden.compare.canonical.unordered import find_unmatched
-from driftwarden.core.answer import NO, YES, Answer
-from driftwarden.core.arns import get_arn_account
-from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.compare.child_contents import request_creates_child
+from driftwarden.compare.child_definitions import MASK, matches_definition
+from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
@@ -34,15 +29,9 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import SiblingLookup
 
-HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or an unknown value.")
-
 _GLOBALLY_NAMED: Final = ("AWS::IAM::", "AWS::Route53::", "AWS::S3::")
-_MASKED: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
-"""A mask with or without a fingerprint: `***` or `*** (#1f3a)`."""
 _REGIONAL_ARN: Final = re.compile(r"arn:[^:]+:[^:]+:(?P<region>[^:]+):")
 """The start of an ARN that has a region: `arn:aws:sns:eu-west-1:`."""
-_CDK_PHYSICAL_ID: Final = "PHYSICAL:RESOURCEID:"
-"""The placeholder that CDK's `AwsCustomResource` replaces with its physical id during a deploy."""
 _ONLY_CHILD_KEY: Final = ""
 """The key of a child that has no identifying fields, such as a bucket's policy."""
 
@@ -65,7 +54,7 @@ class ChildMatcher:
         self._collection = collection
         self._resources = resources
         self._region = region
-        self._names = list_parent_names(parent)
+        self._parent_names = list_parent_names(parent)
         self._is_global = parent.resource_type.startswith(_GLOBALLY_NAMED)
 
     def find_declarations(self, children: Sequence[Child]) -> list[ResourceState | None]:
@@ -80,18 +69,20 @@ class ChildMatcher:
         for declaration in self._collection.declared_by:
             if creates := declaration.creates:
                 for record in self._find_possible_owners(declaration):
-                    _assign_owner(record, partial(creates, record), children, owners)
+                    _fill_owners_where(record, partial(creates, record), children, owners)
             else:
-                self._assign_owners_by_key(declaration, children, owners)
+                self._fill_owners_by_key(declaration, children, owners)
 
         for call in find_sdk_calls(self._resources, self._collection.created_by):
             is_in_scope = call.region in ("", self._region) or self._is_global
-            if is_in_scope and self._mentions(call.request, self._names):
-                is_created = partial(_creates, call.request, self._collection, names=self._names)
-                _assign_owner(call.record, is_created, children, owners)
+            if is_in_scope and self._mentions(call.request, self._parent_names):
+                is_created = partial(
+                    request_creates_child, call.request, self._collection, names=self._parent_names
+                )
+                _fill_owners_where(call.record, is_created, children, owners)
         return owners
 
-    def _assign_owners_by_key(
+    def _fill_owners_by_key(
         self, declaration: DeclaredBy, children: Sequence[Child], owners: list[ResourceState | None]
     ) -> None:
         """Fill the empty entries of `owners` with the resources that declare those children's keys."""
@@ -110,7 +101,7 @@ class ChildMatcher:
             if owners[index] is None:
                 owners[index] = by_key.get(key)
         if declaration.parent:
-            _assign_masked_owners(by_key, keys, owners)
+            _fill_owners_by_masked_key(by_key, keys, owners)
 
     def find_missing(self, children: Sequence[Child]) -> list[ResourceState]:
         """Return the resources that declare a child that is not listed."""
@@ -120,7 +111,7 @@ class ChildMatcher:
             for record in self._find_possible_owners(declaration):
                 if record in owners or not any(_list_keys(declaration, record)):
                     continue
-                if declaration.parent or self._mentions(record.properties, self._names):
+                if declaration.parent or self._mentions(record.properties, self._parent_names):
                     missing.append(record)
         return missing
 
@@ -130,8 +121,12 @@ class ChildMatcher:
         The target is the parent that the resource names. For example, a subscription with a secret
         `TopicArn` may belong to this topic, so the live child with its key is uncertain.
         """
+        uncertain = {*self._iter_uncertain_by_key(children), *self._iter_uncertain_by_sdk_call(children)}
+        return [index in uncertain for index in range(len(children))]
+
+    def _iter_uncertain_by_key(self, children: Sequence[Child]) -> Iterator[int]:
+        """Yield the positions of the children that an ordinary resource may declare."""
         collection = self._collection
-        uncertain = [False] * len(children)
         for declaration in collection.declared_by:
             keys = self._list_uncertain_keys(declaration)
             if not keys:
@@ -142,13 +137,19 @@ class ChildMatcher:
                 if declaration.child_key == "Arn":
                     # An owner whose id was not translated to an ARN may have the child's name as its key.
                     names.add(collection.identify(child))
-                uncertain[index] |= matches_any or not keys.isdisjoint(names)
-        for call in find_sdk_calls(self._resources, collection.created_by):
+                if matches_any or not keys.isdisjoint(names):
+                    yield index
+
+    def _iter_uncertain_by_sdk_call(self, children: Sequence[Child]) -> Iterator[int]:
+        """Yield the positions of the children that an SDK call with an unknown parameter may create."""
+        for call in find_sdk_calls(self._resources, self._collection.created_by):
             if has_unknown(call.request):
-                is_target = self._mentions(call.request, self._names)
+                is_target = self._mentions(call.request, self._parent_names)
                 for index, child in enumerate(children):
-                    uncertain[index] |= is_target or _creates(call.request, collection, child, self._names)
-        return uncertain
+                    if is_target or request_creates_child(
+                        call.request, self._collection, child, self._parent_names
+                    ):
+                        yield index
 
     def _list_uncertain_keys(self, declaration: DeclaredBy) -> set[str]:
         """Return the keys of the children that may be declared. An unknown key stands for any child."""
@@ -178,7 +179,7 @@ class ChildMatcher:
     def _targets_parent(self, declaration: DeclaredBy, record: ResourceState) -> bool:
         if not declaration.parent:
             return True
-        names = self._names
+        names = self._parent_names
         references = list(iter_strings(get_path(record.properties, declaration.parent)))
         if declaration.ignore_case:
             references = [text.lower() for text in references]
@@ -199,24 +200,27 @@ class ChildMatcher:
         return False
 
 
-def _assign_owner(
+def _fill_owners_where(
     record: ResourceState,
     is_created: Callable[[Child], bool],
     children: Sequence[Child],
     owners: list[ResourceState | None],
 ) -> None:
-    """Make `record` the owner of each child that it creates, unless the child already has an owner."""
+    """Put `record` in the empty entries of `owners` whose children it creates."""
     for index, child in enumerate(children):
         if owners[index] is None and is_created(child):
             owners[index] = record
 
 
-def _assign_masked_owners(
+def _fill_owners_by_masked_key(
     by_key: Mapping[str, ResourceState], keys: Sequence[str], owners: list[ResourceState | None]
 ) -> None:
-    """Give a declaration with a masked key, such as a webhook URL, the only child that it can describe."""
+    """Fill the empty entries of `owners` with resources whose key is masked, such as a webhook URL.
+
+    Such a resource owns a child only if exactly one child without an owner matches the key's visible parts.
+    """
     for pattern, record in by_key.items():
-        if _MASKED.search(pattern) and record not in owners:
+        if MASK.search(pattern) and record not in owners:
             matches = [i for i, key in enumerate(keys) if not owners[i] and matches_definition(pattern, key)]
             if len(matches) == 1:
                 owners[matches[0]] = record
@@ -243,96 +247,3 @@ def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
     if declaration.keys:
         return iter_strings(record.properties.get(declaration.keys))
     return [record.physical_id.rpartition("|")[2]]
-
-
-def check_values(declarations: Iterable[DeclaredBy], properties: Properties, child: Child) -> Answer:
-    """Return whether a child has the `DeclaredBy.values` of `properties`. Omitted ones match."""
-    differing = []
-    for declaration in declarations:
-        if not declaration.values:
-            continue
-        for declared, live in declaration.values(properties, child):
-            if declared not in (ABSENT, None, "") and str(declared).lower() != str(live).lower():
-                differing.append(declared)
-
-    if not differing:
-        return YES
-    if all(map(is_hidden, differing)):
-        return HIDDEN_DECLARATION
-    return NO
-
-
-def _creates(request: Mapping[str, Any], collection: ChildCollection, child: Child, names: set[str]) -> bool:
-    """Return whether the request of a custom resource's SDK call describes this child.
-
-    Nothing else compares such a child, so its content counts too. The first case that applies decides:
-    1. A policy must match a policy in the request.
-    2. A child whose listed values contradict the request does not match.
-    3. A child matches if it has no identity, or if the request contains all parts of it.
-    4. The scalar fields that both have must be equal. Those that hold one of the parent's `names` do not
-       count, and at least one must remain.
-    """
-    values = {value.rstrip(".") for value in iter_strings(request)}
-    if "Statement" in child:
-        return any(_is_same_policy(text, child) for text in values if "Statement" in text)
-    # Request parameters are named like the properties, apart from their first letter.
-    properties = {name[:1].upper() + name[1:]: value for name, value in request.items()}
-    if not collection.describe and check_values(collection.declared_by, properties, child).is_no:
-        return False
-    identity = collection.identify(child)
-    if not identity or values.issuperset(identity.split(":")):
-        return True
-
-    # AWS generated the child's id, so compare the other fields that the request and the child both have.
-    shared = []
-    for name, value in request.items():
-        if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names:
-            shared.append(name)
-    return bool(shared) and all(request[name] == child[name] for name in shared)
-
-
-def _is_same_policy(text: str, policy: Child) -> bool:
-    """Compare statements, or only principals if the declared text has parts that a deploy fills in."""
-    declared = try_parse_json(text)
-    if is_policy(declared) and not (is_hidden(text) or _CDK_PHYSICAL_ID in text):
-        return matches_definition(_list_statements(declared), _list_statements(policy))
-    principals = iter_strings([statement.get("Principal") for statement in policy["Statement"]])
-    return all(_names_principal(text, principal) for principal in principals)
-
-
-def _names_principal(text: str, principal: str) -> bool:
-    """Return whether a policy's text has the principal, or the account id of a root principal."""
-    if f'"{principal}"' in text:
-        return True
-    if not principal.endswith(":root"):
-        return False
-    account_id = get_arn_account(principal)
-    return account_id in text
-
-
-def _list_statements(policy: Child) -> list[dict[str, Any]]:
-    """Return the normalized statements without their ids, which some services generate."""
-    return [{**statement, "Sid": ""} for statement in normalize_policy(policy)["Statement"]]
-
-
-def matches_definition(known: Any, live: Any) -> bool:
-    """Compare a live definition with a declared or accepted one, in which a mask stands for any text.
-
-    Lists are unordered, except for the functions of a pipeline resolver.
-    """
-    if isinstance(known, Mapping) and isinstance(live, Mapping):
-        return known.keys() == live.keys() and all(
-            _matches_field(key, value, live[key]) for key, value in known.items()
-        )
-    if isinstance(known, list) and isinstance(live, list):
-        return not any(find_unmatched(known, live, matches_definition))
-    if isinstance(known, str) and isinstance(live, str) and known != live:
-        visible_parts = map(glob.escape, _MASKED.split(known))
-        return fnmatchcase(live, "*".join(visible_parts))
-    return bool(known == live)
-
-
-def _matches_field(name: str, known: Any, live: Any) -> bool:
-    if name == "functions":
-        return bool(known == live)
-    return matches_definition(known, live)

@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from driftwarden.compare.blocks import is_empty
 from driftwarden.compare.context import ComparisonContext, ComparisonResult
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer
@@ -23,7 +24,6 @@ from driftwarden.compare.ownership import apply_ownership
 from driftwarden.compare.stored_forms import get_alternate_value
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.undeclared import diff_undeclared, find_undeclared
-from driftwarden.compare.values import is_empty
 from driftwarden.core.answer import NO, YES
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ForeignResource, OtherStacks, ResourceState

@@ -12,13 +12,13 @@ from functools import cache
 from itertools import chain, takewhile
 from typing import Any, Final, TypeAlias
 
+from driftwarden.compare.blocks import is_disabled, is_empty
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.name_rules import DEPLOY_INPUT
 from driftwarden.compare.rules import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.compare.template import is_declared
-from driftwarden.compare.values import is_disabled, is_empty
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps

@@ -16,10 +16,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare.absence import is_equivalent_to_absent, is_required_scalar, is_unset
+from driftwarden.compare.blocks import is_empty
 from driftwarden.compare.canonical.document import is_json
 from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.documents import parse_documents
 from driftwarden.compare.explain import (
     Verdict,
     record_decision,
@@ -34,7 +36,7 @@ from driftwarden.compare.objects import (
     diff_tags_or_policies,
     flatten_api_fields,
     is_new_field,
-    replace_deprecated_fields,
+    normalize_expected_fields,
     selects_other_variant,
 )
 from driftwarden.compare.rules import PropertyContext, get_record_context
@@ -42,13 +44,9 @@ from driftwarden.compare.siblings.autoscaling import is_in_scaling_range
 from driftwarden.compare.siblings.owned import remove_sibling_values
 from driftwarden.compare.stored_forms import is_physical_name, matches_normalized, matches_schema_transform
 from driftwarden.compare.template import TemplateView, is_declared, mark_unknown_values
-from driftwarden.compare.values import (
-    ValueComparator,
-    is_empty,
-    is_inactive_setting,
-)
+from driftwarden.compare.values import ValueComparator, is_inactive_setting
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
 
 
@@ -226,7 +224,7 @@ class ResourceDiffer:
 
     @trace_rule("Both values hold equivalent JSON documents, as a string or as an object.")
     def _is_same_document(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
-        documents = self.values.parse_documents(prop, expected, actual)
+        documents = parse_documents(prop, expected, actual)
         if documents is None:
             return False
         # A service that serializes an object itself may turn its numbers into strings.
@@ -286,34 +284,41 @@ class ResourceDiffer:
     def _diff_maps(
         self, prop: PropertyContext, expected: Mapping[str, Any], actual: Mapping[str, Any]
     ) -> Iterator[Difference]:
+        """Choose which fields of two objects to compare, and return their differences."""
         if selects_other_variant(expected, actual):
-            yield Difference(path=prop.path, expected=expected, live=actual)
-            return
+            return iter([Difference(path=prop.path, expected=expected, live=actual)])
 
-        expected = flatten_api_fields(prop, expected)
-        actual = flatten_api_fields(prop, actual)
-        if not self.observed:
-            expected = replace_deprecated_fields(prop, expected, actual)
-        disabled = not prop.is_free_form and are_both_disabled(prop, expected, actual)
-        if disabled and not self.observed:
-            expected = {key: value for key, value in expected.items() if key in actual}
+        live_fields = flatten_api_fields(prop, actual)
+        expected_fields = normalize_expected_fields(prop, expected, live_fields, observed=self.observed)
+        is_disabled = not prop.is_free_form and are_both_disabled(prop, expected_fields, live_fields)
+        if is_disabled and not self.observed:
+            # AWS may omit the declared settings of a disabled feature.
+            returned_fields = {key: value for key, value in expected_fields.items() if key in live_fields}
+            return self._diff_fields(prop, returned_fields, live_fields, include_added=False)
 
-        seen = set()
+        # Added live keys count only if the baseline is complete: a capture, or a user-written document.
+        include_added = (self.observed or prop.aws_adds_no_keys) and not is_disabled
+        return self._diff_fields(prop, expected_fields, live_fields, include_added=include_added)
+
+    def _diff_fields(
+        self, prop: PropertyContext, expected: Properties, actual: Properties, *, include_added: bool
+    ) -> Iterator[Difference]:
+        """Diff each expected field and, if `include_added`, each field that only the live object has."""
+        compared_keys = set()
         for key, value in expected.items():
             live_key = key
             if key not in actual:
                 live_key = prop.get_schema_name(key)
-            seen.add(live_key)
+            compared_keys.add(live_key)
             child = prop.get_child(live_key)
             if self.observed and live_key != key and live_key not in actual:
-                # The reader captured this spelling, so it is the one that a restored value has.
+                # Report a removed field under its captured spelling, which a restored value has too.
                 child = replace(child, path=(*prop.path, key))
             yield from self.diff_field(child, expected, value, actual.get(live_key, ABSENT))
 
-        # Extra live keys count only if the baseline is complete: a capture, or a user-written document.
-        if (self.observed or prop.aws_adds_no_keys) and not disabled:
+        if include_added:
             for key, value in actual.items():
-                if key not in seen and not self._is_new_field(prop.get_child(key), prop):
+                if key not in compared_keys and not self._is_new_field(prop.get_child(key), prop):
                     expected_value = expected.get(prop.get_schema_name(key), ABSENT)
                     yield from self.diff_field(prop.get_child(key), expected, expected_value, value)
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.children import HIDDEN_DECLARATION, check_values
+from driftwarden.compare.child_contents import HIDDEN_DECLARATION, check_values
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.differ import ResourceDiffer

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.compare import name_rules
+from driftwarden.compare.blocks import is_disabled
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.values import is_disabled
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.siblings import list_or_empty

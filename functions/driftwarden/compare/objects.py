@@ -10,9 +10,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from typing import Any
 
+from driftwarden.compare.blocks import has_enabled_false, is_empty
+from driftwarden.compare.canonical.equality import is_canonically_equal
 from driftwarden.compare.explain import Verdict, record_decision
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.values import ValueComparator, has_enabled_false, is_canonically_equal, is_empty
+from driftwarden.compare.values import ValueComparator
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.schema import was_path_known
@@ -31,7 +33,17 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
     return value
 
 
-def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actual: Properties) -> Properties:
+def normalize_expected_fields(
+    prop: PropertyContext, expected: Properties, actual: Properties, *, observed: bool
+) -> Properties:
+    """Return the expected fields under the names that the flattened live object `actual` uses."""
+    flattened = flatten_api_fields(prop, expected)
+    if observed:
+        return flattened
+    return _replace_deprecated_fields(prop, flattened, actual)
+
+
+def _replace_deprecated_fields(prop: PropertyContext, expected: Properties, actual: Properties) -> Properties:
     """Replace deprecated template fields with the fields that the service returns instead.
 
     For example, `{Transition: x}` in a lifecycle rule becomes `{Transitions: [x]}`. A field stays if AWS

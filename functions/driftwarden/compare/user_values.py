@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare import name_rules
+from driftwarden.compare.blocks import is_disabled
 from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import get_statements, is_policy
 from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.values import is_disabled
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 

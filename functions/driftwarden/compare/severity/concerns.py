@@ -13,26 +13,18 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from driftwarden.compare.severity import triggers
-from driftwarden.compare.severity.classify import (
-    classify_access_change,
-    classify_leaf,
-    fill_default,
-    prepare_change,
-)
-from driftwarden.compare.severity.inference import (
-    compile_words,
-    is_name,
-    is_off,
-    is_security_setting,
-    to_snake_case,
-)
+from driftwarden.compare.severity.access_changes import classify_access_change
+from driftwarden.compare.severity.inference import is_security_setting
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
+from driftwarden.compare.severity.leaf_ratings import classify_leaf
 from driftwarden.compare.severity.policies import extract_statements, find_uncovered, is_allow
+from driftwarden.compare.severity.preparation import fill_default, prepare_change
 from driftwarden.compare.severity.risks import rate_leaf
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.size import ZERO
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
+from driftwarden.compare.severity.words import compile_words, is_name, is_off, to_snake_case
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, Severity, SeverityLevel
 from driftwarden.resources.spec.siblings import list_or_empty

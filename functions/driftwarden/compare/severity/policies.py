@@ -253,3 +253,8 @@ def _covers_values(operator: str, wide: Any, narrow: Any) -> bool:
 
 def _to_string_set(value: Any) -> set[str]:
     return set(map(str, to_list(value)))
+
+
+def get_condition_keys(statement: Statement) -> set[str]:
+    """Return the keys that a statement's conditions test, such as `aws:sourcearn`."""
+    return {key for key, _ in iter_conditions(statement)}

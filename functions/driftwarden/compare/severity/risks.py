@@ -10,8 +10,9 @@ import re
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.severity.classify import classify_access_change, prepare_change
+from driftwarden.compare.severity.access_changes import classify_access_change
 from driftwarden.compare.severity.leaf_changes import LeafChange, split_change
+from driftwarden.compare.severity.preparation import prepare_change
 from driftwarden.compare.severity.retention import SHORTER_RETENTION, shortens_retention
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.size import ZERO, rate_size

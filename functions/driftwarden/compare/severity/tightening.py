@@ -15,21 +15,21 @@ from typing import Final
 
 from driftwarden.compare.rules import get_root_context
 from driftwarden.compare.severity import triggers
-from driftwarden.compare.severity.inference import (
-    SECURITY_TYPES,
-    compile_words,
-    format_path_words,
-    get_keyword,
-    is_name,
-    is_off,
-    is_weakening,
-    to_snake_case,
-)
+from driftwarden.compare.severity.inference import is_weakening
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
 from driftwarden.compare.severity.rule import build_severity, matches_types
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.values import is_masked, is_narrower, is_unset, to_text
+from driftwarden.compare.severity.vocabulary import SECURITY_TYPES
+from driftwarden.compare.severity.words import (
+    compile_words,
+    format_path_words,
+    get_keyword,
+    is_name,
+    is_off,
+    to_snake_case,
+)
 from driftwarden.core.model import Path, Severity, SeverityLevel
 
 _SAFEGUARD: Final = compile_words(

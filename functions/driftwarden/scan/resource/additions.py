@@ -14,7 +14,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.children import HIDDEN_DECLARATION, ChildMatcher
+from driftwarden.compare.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.children import ChildMatcher
 from driftwarden.compare.foreign_values import (
     DeclarationLookup,
     check_child,
@@ -24,14 +25,7 @@ from driftwarden.compare.foreign_values import (
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
-from driftwarden.core.findings import (
-    Gap,
-    GapCause,
-    Kind,
-    ResourceResult,
-    Suppression,
-    SuppressionKind,
-)
+from driftwarden.core.findings import Gap, GapCause, Kind, ResourceResult, Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import (

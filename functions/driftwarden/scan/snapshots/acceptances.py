@@ -17,7 +17,7 @@ from typing import Any, Final
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.children import matches_definition
+from driftwarden.compare.child_definitions import matches_definition
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import (
     get_element,

@@ -23,7 +23,7 @@ from typing import Any, Final
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.children import HIDDEN_DECLARATION
+from driftwarden.compare.child_contents import HIDDEN_DECLARATION
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference

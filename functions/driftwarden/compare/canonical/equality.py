@@ -1,0 +1,27 @@
+"""Compare two values that are already in canonical form."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.compare.canonical.policy import UnorderedList
+from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.core.model import ABSENT, UNKNOWN
+
+
+def is_canonically_equal(expected: Any, actual: Any) -> bool:
+    """Compare canonical values recursively.
+
+    UNKNOWN matches any present value, and the order of an `UnorderedList` is ignored.
+    """
+    if expected is UNKNOWN or actual is UNKNOWN:
+        return ABSENT not in (expected, actual)
+    if isinstance(expected, UnorderedList) and isinstance(actual, UnorderedList):
+        return find_unmatched(expected, actual, is_canonically_equal) == ([], [])
+    if isinstance(expected, Mapping) and isinstance(actual, Mapping):
+        keys = {**expected, **actual}
+        return all(is_canonically_equal(expected.get(key, ABSENT), actual.get(key, ABSENT)) for key in keys)
+    if isinstance(expected, list) and isinstance(actual, list):
+        return len(expected) == len(actual) and all(map(is_canonically_equal, expected, actual))
+    return bool(expected == actual)

@@ -1,0 +1,40 @@
+"""Compare the definition of a live child resource with a known one that may contain masks.
+
+For example, the endpoint `https://example.com/***` of a subscription matches `https://example.com/hook`.
+"""
+
+from __future__ import annotations
+
+import glob
+import re
+from collections.abc import Mapping
+from fnmatch import fnmatchcase
+from typing import Any, Final
+
+from driftwarden.compare.canonical.unordered import find_unmatched
+
+MASK: Final = re.compile(r"\*\*\*(?: \(#[0-9a-f]+\))?")
+"""A mask with or without a fingerprint: `***` or `*** (#1f3a)`."""
+
+
+def matches_definition(known: Any, live: Any) -> bool:
+    """Compare a live definition with a declared or accepted one, in which a mask stands for any text.
+
+    Lists are unordered, except for the functions of a pipeline resolver.
+    """
+    if isinstance(known, Mapping) and isinstance(live, Mapping):
+        return known.keys() == live.keys() and all(
+            _matches_field(key, value, live[key]) for key, value in known.items()
+        )
+    if isinstance(known, list) and isinstance(live, list):
+        return not any(find_unmatched(known, live, matches_definition))
+    if isinstance(known, str) and isinstance(live, str) and known != live:
+        visible_parts = map(glob.escape, MASK.split(known))
+        return fnmatchcase(live, "*".join(visible_parts))
+    return bool(known == live)
+
+
+def _matches_field(name: str, known: Any, live: Any) -> bool:
+    if name == "functions":
+        return bool(known == live)
+    return matches_definition(known, live)

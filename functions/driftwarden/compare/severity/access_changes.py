@@ -1,0 +1,53 @@
+"""Choose the classifier for a change to traffic rules, CloudTrail event selectors or policies."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.compare.elements import to_plain_text
+from driftwarden.compare.severity.grants import classify_first_policy, classify_policies
+from driftwarden.compare.severity.managed_policies import classify_managed_policies
+from driftwarden.compare.severity.organizations import classify_targets
+from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
+from driftwarden.compare.severity.trails import classify_selectors
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Properties, Severity
+from driftwarden.core.property_paths import replace_value
+
+_TRAFFIC_CLASSIFIERS: Final = {
+    "AWS::EC2::SecurityGroupIngress": classify_ingress,
+    "AWS::EC2::SecurityGroupEgress": classify_egress,
+    "AWS::EC2::NetworkAclEntry": classify_acl_entry,
+}
+_INLINE_RULE_PATHS: Final = (("SecurityGroupIngress",), ("SecurityGroupEgress",))
+
+
+def classify_access_change(
+    change: Difference, resource_type: str, declared: Properties
+) -> list[Severity] | None:
+    """Classify a change to traffic rules, event selectors or policies. Return None for other changes."""
+    name = ""
+    if change.path:
+        name = str(change.path[0])
+
+    if resource_type == "AWS::EC2::SecurityGroup" and change.path in _INLINE_RULE_PATHS:
+        return _TRAFFIC_CLASSIFIERS[f"AWS::EC2::{name}"](change.expected, change.live)
+    if resource_type in _TRAFFIC_CLASSIFIERS and name:
+        rule = to_plain_text(declared)
+        sides = (replace_value(rule, change.path, side) for side in (change.expected, change.live))
+        return _TRAFFIC_CLASSIFIERS[resource_type](*sides)
+    is_selector_list = name.endswith("EventSelectors") and len(change.path) == 1
+    if is_selector_list and resource_type.startswith("AWS::CloudTrail::"):
+        return classify_selectors(change.expected, change.live)
+
+    type_specific = None
+    if (resource_type, name) == ("AWS::Organizations::Policy", "TargetIds"):
+        type_specific = classify_targets(change, declared)
+    elif name:
+        type_specific = classify_first_policy(resource_type, change, declared)
+    if type_specific:
+        return type_specific
+
+    if name in ("ManagedPolicies", "ManagedPolicyArns"):
+        return classify_managed_policies(resource_type, change)
+    return classify_policies(resource_type, change.path, change.expected, change.live)

@@ -1,0 +1,80 @@
+"""Rate the leaves of a change by the rules for their paths, or else by their names.
+
+A leaf is the change of one innermost value, from `before` (expected) to `after` (live).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.compare.severity.access_tags import ACCESS_TAG, get_changed_tag_keys
+from driftwarden.compare.severity.inference import infer_severity
+from driftwarden.compare.severity.leaf_changes import LeafChange, split_change, split_document
+from driftwarden.compare.severity.preparation import fill_default
+from driftwarden.compare.severity.rules import get_rules_for_path
+from driftwarden.compare.severity.rules.cosmetic import TAGS_RULE
+from driftwarden.compare.severity.size import rate_size
+from driftwarden.compare.severity.tightening import classify_tightening
+from driftwarden.compare.severity.values import is_masked
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Severity, SeverityLevel
+
+DEFAULT_SEVERITY: Final = Severity(level=SeverityLevel.MEDIUM, reason="behaviour may differ", rule="G5")
+_SAFEST: Final = {
+    re.compile(r"(?i:true|enabled?)|[A-Z_]+", re.DOTALL): "OFF",  # A switch that is on, or a keyword
+    re.compile(r"[A-Z_]+", re.DOTALL): "REQUIRED",  # A keyword, such as OPTIONAL
+    re.compile(r"\d+", re.DOTALL): 1e9,  # A number
+    re.compile(r"[\[{].*", re.DOTALL): "{}",  # A JSON document
+}
+"""Values to assume for a masked expected value, by a pattern for the live value.
+
+The worst rating counts. For example, a retention period of 7 days is also rated as a change from 1e9 days.
+"""
+
+
+def classify_leaves(change: Difference, resource_type: str, access_tags: frozenset[str]) -> list[Severity]:
+    """Rate each changed value by its rules, by its size, and by whether access depends on it."""
+    leaves = split_change(fill_default(change, resource_type))
+    severities = [classify_leaf(leaf, resource_type) for leaf in (*leaves, *_iter_assumed_changes(leaves))]
+
+    for leaf in leaves:
+        for part in (leaf, *split_document(leaf)):
+            if by_size := rate_size(part, resource_type):
+                severities.append(by_size)
+
+    if TAGS_RULE.severity in severities and get_changed_tag_keys(change) & {
+        key.lower() for key in access_tags
+    }:
+        severities.append(ACCESS_TAG)
+    return severities
+
+
+def _iter_assumed_changes(leaves: Iterable[LeafChange]) -> Iterator[LeafChange]:
+    """Yield each change from a masked value as a change from the safest values that the mask could hide."""
+    for leaf in leaves:
+        if is_masked(leaf.before):
+            for pattern, safest in _SAFEST.items():
+                if pattern.fullmatch(str(leaf.after)):
+                    yield replace(leaf, before=safest)
+
+
+def classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
+    """Return the highest matching severity, or else an inferred one. A stricter value is at most medium."""
+    rules = get_rules_for_path(resource_type, leaf.path)
+    severities = [rule.severity for rule in rules if rule.when(leaf.before, leaf.after)]
+    if stricter := classify_tightening(leaf, resource_type):
+        minor = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)]
+        severities = minor or [stricter]
+    if not severities:
+        for part in (leaf, *split_document(leaf)):
+            if inferred := infer_severity(part, resource_type):
+                severities.append(inferred)
+    return min(severities, key=get_rank, default=DEFAULT_SEVERITY)
+
+
+def get_rank(severity: Severity) -> int:
+    """Return the sort key that puts the worst severity first."""
+    return severity.level.rank
