@@ -12,8 +12,8 @@ from driftwarden.core.model import DeletedResource, ResourceState, StackState
 from driftwarden.findings.evidence import ScanInputs
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets import MASK
 from runtime.function import logger, redactor

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ResourceState
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 

@@ -36,7 +36,8 @@ from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import build_uncompared_result

@@ -15,8 +15,8 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ReadResult, ResourceState
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from scripts.generate.service_models import build_full_response
 

@@ -22,7 +22,7 @@ from driftwarden.core.model import (
     StateOrigin,
 )
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -10,7 +10,7 @@ from typing import Any
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.model import ResourceState, SourceKind
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.state.bucket import StateBucket, find_bucket
 from driftwarden.state.control import open_control_store

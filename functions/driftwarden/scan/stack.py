@@ -25,7 +25,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.evaluate.unsettled import exclude_unsettled
 from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.code import verify_code

@@ -16,8 +16,8 @@ from driftwarden.aws import clients as clients_module
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import LiveResource, ResourceState, StackRef
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.stack import scan_stacks
 from driftwarden.state import StateStore

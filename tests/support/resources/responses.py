@@ -13,8 +13,8 @@ from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ReadFailure, ReadResult, ResourceState
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 

@@ -21,8 +21,8 @@ from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 
 REGION = "us-east-1"

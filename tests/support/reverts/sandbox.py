@@ -23,8 +23,8 @@ from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.plan import PlanContent, PlanItem, RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks, scan_with_details

@@ -8,8 +8,8 @@ from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 

@@ -34,7 +34,7 @@ from driftwarden.findings.parts import (
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult

@@ -24,8 +24,8 @@ from cryptography.x509.oid import NameOID
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.tls import share_tls_context
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.code import download_package
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 
 LOCALHOST = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))

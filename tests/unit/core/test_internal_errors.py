@@ -13,7 +13,7 @@ from driftwarden.cli.commands.compare import run
 from driftwarden.core.errors import log_internal_error, summarize_error
 from driftwarden.core.model import ReadFailure, ResourceState
 from driftwarden.scan.read import api
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 
 SECRET = "tr0ub4dor-and-3"

@@ -18,7 +18,8 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate

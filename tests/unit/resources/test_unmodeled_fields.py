@@ -15,7 +15,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, LiveResource, Path, ResourceState
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type, read_property
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields

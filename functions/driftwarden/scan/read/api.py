@@ -24,9 +24,10 @@ from driftwarden.core.model import (
 from driftwarden.core.property_paths import prune
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL_SERVICE
 from driftwarden.resources.registry import find_parent_type, select_reader
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.read.cloud_control import read_with_cloud_control
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
 from driftwarden.scan.read.quotas import RateLimiter
 

@@ -11,8 +11,9 @@ from driftwarden.resources.registry import get_declaration, select_reader
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import run_read
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.context import ReadContext
 
 
 def read_attribute(access: ReadAccess, record: ResourceState, name: str) -> Any:

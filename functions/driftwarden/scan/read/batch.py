@@ -20,7 +20,8 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
 
 log = logging.getLogger(__name__)

@@ -20,7 +20,7 @@ from botocore.utils import get_environ_proxies
 
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 
 MAX_ASSET_BYTES: Final = 250 * 2**20
 """Lambda's limit for an unzipped package."""

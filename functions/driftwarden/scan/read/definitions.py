@@ -15,7 +15,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get
 from driftwarden.core.errors import ConfigurationError, ValueUnavailable
 from driftwarden.core.installation import join_advice
 from driftwarden.core.text_files import decode_text
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 
 MAX_DEFINITION_MIB: Final = 2
 """Twice the limit of a state machine definition. A parsed document needs many times its size in memory."""

@@ -30,7 +30,8 @@ from driftwarden.resources.spec.responses import (
     get_path,
 )
 from driftwarden.resources.spec.types import Call, Prop, ResourceType
-from driftwarden.scan.read.context import ALL_LISTS, ReadContext
+from driftwarden.scan.read.calls import ALL_LISTS
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.unmodeled import mark_unmodeled_fields
 
 

@@ -29,8 +29,8 @@ from driftwarden.core.findings import Gap, Source
 from driftwarden.core.model import ResourceState, StateOrigin
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, hash_asset, match_inline_code
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.definitions import is_missing_object
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time

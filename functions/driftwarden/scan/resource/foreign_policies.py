@@ -18,7 +18,7 @@ from driftwarden.compare.foreign_values import check_policy
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 
 _TYPE: Final = "AWS::IAM::ManagedPolicy"
 _DOCUMENT: Final = "PolicyDocument"

@@ -38,9 +38,10 @@ from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import is_within, replace_value
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.definitions import download_definition
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
 from driftwarden.scan.read.unmodeled import list_unmodeled_gaps

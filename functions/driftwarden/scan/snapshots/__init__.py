@@ -6,11 +6,13 @@ the undeclared values that the resource had after its last deploy.
 The scanner enters through `store.py`. The command and the gate use `reader.py`, which saves nothing. Both
 load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` for each resource:
 
-1. After a deploy, take a new capture (`deployments.py`). Keep the earlier values that the deploy does not
-   explain (`deployment_change.py`, `redeclared.py`, `absorbed.py`).
-2. Compare the undeclared values with the capture (`capture_comparison.py`), and the values that we cannot
-   resolve with their hashes (`unresolved.py`, `hidden_policies.py`).
-3. Set aside what a deploy changed (`side_effects.py`), or a failed one left (`failed_stacks.py`).
+1. Decide what to expect (`expectation.py`). After a deploy, take a new capture (`deployments.py`), but keep
+   the earlier values that the deploy does not explain (`deployment_change.py`, `redeclared.py`,
+   `absorbed.py`).
+2. Compare (`read_comparison.py`) the undeclared values with the capture (`capture_comparison.py`), and the
+   values that we cannot resolve with their hashes (`unresolved.py`, `hidden_policies.py`).
+3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left
+   (`failed_stacks.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).
 """

@@ -28,8 +28,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, ResourceState
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.paths import SHARED

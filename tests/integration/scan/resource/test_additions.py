@@ -14,7 +14,7 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import RevertStatus
-from driftwarden.scan.cloudtrail.attribution.effects import rate_write
+from driftwarden.scan.cloudtrail.attribution.certainty import rate_write
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import StateStore
 from tests.support.reverts.additions import (

@@ -12,8 +12,8 @@ from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write import writes
 from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.reverts.stubs import NO_DELAYS, Requests
 

@@ -21,8 +21,9 @@ from driftwarden.resources.spec import protocols
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.types import CustomWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.context import ReadAccess, ReadContext
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets.placeholders import iter_placeholders
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests

@@ -8,8 +8,8 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, ReadResult, UnsupportedResource
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.resources.responses import REGION, StubResponses, make_record
 

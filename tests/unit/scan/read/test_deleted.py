@@ -16,8 +16,8 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 
 BUCKET = "arn:aws:s3tables:eu-west-1:123456789012:bucket/b"

@@ -11,8 +11,8 @@ from botocore.exceptions import ClientError, EndpointConnectionError, ParamValid
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.core.model import LiveResource, ReadFailure, ResourceState
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 
 QUEUE = ResourceState(logical_id="Queue", resource_type="AWS::SQS::Queue", physical_id="u", properties={})

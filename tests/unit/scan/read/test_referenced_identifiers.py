@@ -11,7 +11,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -7,8 +7,8 @@ from driftwarden.cli.lookup.resources import get_readable_resource
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, StackRef, UnsupportedResource
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource

@@ -23,7 +23,7 @@ from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SourceKind, StackState
 from driftwarden.core.property_paths import get_value
 from driftwarden.findings.model import TrackedFinding
-from driftwarden.scan.cloudtrail.attribution.effects import rate_write
+from driftwarden.scan.cloudtrail.attribution.certainty import rate_write
 from driftwarden.scan.cloudtrail.attribution.events import (
     WriteEvent,
     get_resource_names,

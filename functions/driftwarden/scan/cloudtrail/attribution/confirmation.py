@@ -33,9 +33,10 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.revisions import MAX_DEFERRAL
 from driftwarden.scan.cloudtrail.attribution.attributor import get_deployment_time, list_resource_writes
-from driftwarden.scan.cloudtrail.attribution.effects import Effect, build_query, find_effect
+from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.cloudtrail.event_history import EVENT_RETENTION, EventHistory, EventHistoryError
 
 _MAX_WRITERS: Final = 5

@@ -102,6 +102,10 @@ class OpenFindingChecker:
                 found.append(OpenFinding(path=path, digests=seen.parts, expected=seen.expected))
         return found
 
+    def list_open_paths(self, result: ResourceScanResult) -> list[Path]:
+        """List the paths of the findings that `list_open` returns for a scanned resource."""
+        return [finding.path for finding in self.list_open(result.record.logical_id)]
+
     def list_live_paths(self, result: ResourceScanResult) -> list[Path]:
         """List the paths of a resource's findings that would stay open without a comparison."""
         paths = []

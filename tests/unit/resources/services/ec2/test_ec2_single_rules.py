@@ -14,8 +14,8 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.context import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.resources.responses import ResourceReader, StubResponses
 

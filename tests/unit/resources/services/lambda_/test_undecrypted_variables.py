@@ -21,7 +21,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResolvedStep
-from driftwarden.scan.read.context import ReadAccess
+from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

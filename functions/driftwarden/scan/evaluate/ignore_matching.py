@@ -1,0 +1,136 @@
+"""Decides whether ignore rules hide a finding.
+
+One rule can cover the whole finding. If the value has several changed parts, such as two statements of a
+policy, rules with longer paths can instead cover each part. One uncovered part keeps the finding visible.
+
+Terms:
+    in force: Not expired. An expired rule hides nothing, and causes a warning when it matches.
+    limited: A rule that still reports some changes at its path, because it has conditions on the value, an
+        author (`by`) or a `max_severity` below critical.
+    pins a value: The rule allows only certain values. Hiding such a value may need no message of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import (
+    Finding,
+    Suppression,
+)
+from driftwarden.core.formatting.paths import format_path, matches_path
+from driftwarden.core.model import SeverityLevel
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
+from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
+from driftwarden.scan.evaluate.pinned_values import choose_suppression
+from driftwarden.scan.evaluate.rule_log import RuleLog
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.secrets.findings import strip_fingerprints
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """A difference that rules and acceptances are matched against."""
+
+    result: ResourceScanResult
+    difference: Difference
+
+    @cached_property
+    def finding(self) -> Finding:
+        return self.result.redact(self.difference)
+
+    @cached_property
+    def live(self) -> Any:
+        return strip_fingerprints(self.finding.live)
+
+    def is_addressed(self, rule: FileRule) -> bool:
+        """Return whether the rule is for this resource and path, whatever the value."""
+        is_same_path = matches_path(rule.path, self.difference.printed_path)
+        return is_same_path and rule.matches_resource(self.result.record)
+
+    def is_covered(self, rule: FileRule) -> bool:
+        """Return whether the rule matches the resource, the path and the live value."""
+        return self.is_addressed(rule) and (not rule.conditions or rule.matches_live(self.live))
+
+    def is_addressed_in_part(self, rule: FileRule) -> bool:
+        """Return whether the rule's path leads into the finding's value."""
+        path = remove_target(self.difference.printed_path)
+        leads_inside = 0 < len(path) < len(rule.path) and matches_path(rule.path[: len(path)], path)
+        return leads_inside and rule.matches_resource(self.result.record)
+
+
+class IgnoreMatcher:
+    """Matches ignore rules, and writes their use and warnings to `log`. `all_rules` are the stack's."""
+
+    def __init__(self, all_rules: Sequence[IgnoreRule], log: RuleLog) -> None:
+        self._all_rules = all_rules
+        self._log = log
+
+    def match(
+        self, candidate: Candidate, level: SeverityLevel, rules: Sequence[IgnoreRule]
+    ) -> Suppression | None:
+        """Return a suppression if one rule covers the finding, or the rules cover all its changed parts."""
+        allowed = [rule for rule in rules if rule.max_severity.is_at_least(level)]
+        covering = [rule for rule in allowed if candidate.is_covered(rule)]
+        self._log.record_matches(covering)
+        if in_force := self._log.list_in_force(covering):
+            self._warn_if_overruled(candidate, in_force)
+            return choose_suppression(in_force, candidate.live, level)
+
+        if inside := [rule for rule in allowed if candidate.is_addressed_in_part(rule)]:
+            parts = find_changed_parts(candidate.difference, candidate.finding)
+            suppression = self._match_parts(parts, inside, len(candidate.difference.path), level)
+            if suppression:
+                return suppression
+
+        for rule in rules:
+            if rule not in allowed and candidate.is_covered(rule):
+                self._record_exceeded_severity(rule, level)
+        return None
+
+    def _match_parts(
+        self, parts: Sequence[ChangedPart], rules: Sequence[IgnoreRule], depth: int, level: SeverityLevel
+    ) -> Suppression | None:
+        """Return a suppression if the rules cover every part. Segment `depth` of a path selects the parts."""
+        found = []
+        for part in parts:  # Continue after an uncovered part, so that the others' rules count as used.
+            suppression = self._match_part(part, rules, depth, level)
+            if suppression:
+                found.append(suppression)
+        if not parts or len(found) < len(parts):
+            return None
+        return replace(found[0], pins_value=all(item.pins_value for item in found))
+
+    def _match_part(
+        self, part: ChangedPart, rules: Sequence[IgnoreRule], depth: int, level: SeverityLevel
+    ) -> Suppression | None:
+        """Try the rules whose paths end at the part, and then those that lead into it."""
+        matching = [rule for rule in rules if part.matches(rule.path[depth])]
+        exact = [rule for rule in matching if len(rule.path) == depth + 1]
+        covering = [rule for rule in exact if rule.matches_live(part.live)]
+        self._log.record_matches(covering)
+        if in_force := self._log.list_in_force(covering):
+            return choose_suppression(in_force, part.live, level)
+
+        deeper = [rule for rule in matching if len(rule.path) > depth + 1]
+        return self._match_parts(part.parts, deeper, depth + 1, level)
+
+    def _record_exceeded_severity(self, rule: IgnoreRule, level: SeverityLevel) -> None:
+        self._log.record_matches([rule])
+        if self._log.is_in_force(rule):
+            self._log.warn(
+                f"{rule} does not apply to a {level} finding: its max_severity is {rule.max_severity}"
+            )
+
+    def _warn_if_overruled(self, candidate: Candidate, covering: Sequence[IgnoreRule]) -> None:
+        """Warn if a rule without limits hides what a rule for the same or a nested path would report."""
+        for broad in (rule for rule in covering if not rule.is_limited):
+            for rule in self._all_rules:
+                if rule.is_limited and candidate.is_addressed(rule) and matches_path(broad.path, rule.path):
+                    location = f"{candidate.result.record.logical_id}:{format_path(rule.path)}"
+                    self._log.warn(f"{rule} has no effect on {location}: {broad} ignores every value")

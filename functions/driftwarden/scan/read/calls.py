@@ -1,0 +1,139 @@
+"""Sends the read calls that a resource type declares, merges their pages and interprets their errors.
+
+The type's first call is the main call, which shows whether the resource exists, such as `GetRole`. The others
+are sub-calls, such as `ListRolePolicies`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from botocore import xform_name
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.error_codes import (
+    THROTTLING_CODES,
+    UNKNOWN_OPERATION_CODES,
+    get_error_code,
+    get_error_message,
+)
+from driftwarden.core.errors import ReadError
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.responses import (
+    InconsistentNotFoundError,
+    ResourceDeletedError,
+    get_path,
+)
+from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.errors import wrap_botocore_error, wrap_client_error
+
+_THROTTLE_RETRIES: Final = 6
+"""Retries at a reduced rate after botocore gives up on a throttled call."""
+ALL_LISTS: Final = "*"
+"""Value of `paginate_path` that merges every top-level list across pages."""
+
+
+class CallSender:
+    """Sends the calls of one resource read, and lists them in `called_operations` as `service:Operation`."""
+
+    def __init__(self, spec: ResourceType, access: ReadAccess) -> None:
+        self.called_operations: list[str] = []
+        self._spec = spec
+        self._access = access
+
+        read_calls = (*spec.calls, *spec.extra_read_calls)
+        self._declared_calls = {call.operation: call for call in (*read_calls, *spec.update_read_calls)}
+        self._main_operation = ""
+        if read_calls:
+            self._main_operation = read_calls[0].operation
+
+    def send(
+        self,
+        operation: str,
+        params: Mapping[str, Any],
+        *,
+        record: ResourceState,
+        not_configured_codes: tuple[str, ...],
+        paginate_path: str,
+        region: str,
+    ) -> Any:
+        """Return the response, or the merged list of all pages if `paginate_path` is set.
+
+        For an error response, the first rule that applies decides:
+
+        1. "Not configured" returns ABSENT. If the endpoint lacks the operation, later reads skip it.
+        2. "Not found" means deleted in the main call. In a sub-call, it contradicts the main call.
+        3. Throttling is retried. The rate limiter supplies the delay.
+        4. Anything else, or the last throttled attempt, raises ReadError.
+        """
+        declared = self._declared_calls[operation]
+        service = declared.service or self._spec.service
+        if not_configured_codes and (service, operation, region) in self._access.unsupported_operations:
+            return ABSENT
+
+        self.called_operations.append(f"{service}:{operation}")
+        for retries_left in range(_THROTTLE_RETRIES, -1, -1):
+            try:
+                return self._send_once(service, declared, params, paginate_path, region)
+            except ClientError as error:
+                code = get_error_code(error)
+                if _matches_code(error, code, not_configured_codes):
+                    if _matches_code(error, code, UNKNOWN_OPERATION_CODES):
+                        self._access.unsupported_operations.add((service, operation, region))
+                    return ABSENT
+                if declared.detects_deletion and _matches_code(error, code, self._spec.not_found_codes):
+                    if operation != self._main_operation:
+                        raise InconsistentNotFoundError(f"{service}:{operation}", code) from error
+                    raise ResourceDeletedError from error
+                if code not in THROTTLING_CODES or not retries_left:
+                    raise wrap_client_error(error, service, declared, code, record) from error
+            except BotoCoreError as error:
+                raise wrap_botocore_error(error, f"{service}:{operation}", record) from error
+        raise AssertionError("unreachable: the last attempt returns or raises")
+
+    def _send_once(
+        self, service: str, declared: Call, params: Mapping[str, Any], paginate_path: str, region: str
+    ) -> Any:
+        if not hasattr(self._access.clients.retrying_client(service, region), xform_name(declared.operation)):
+            operation = f"{service}:{declared.operation}"
+            raise ReadError(
+                f"the installed botocore does not know {operation}. Upgrade boto3 and botocore.",
+                operation=operation,
+                code="OutdatedBotocore",
+            )
+        if not paginate_path:
+            return self._access.request(service, declared.operation, params, region)
+
+        tokens = None
+        if isinstance(declared.paginate, tuple):
+            tokens = declared.paginate
+        pages = self._access.paginate(service, declared.operation, params, region, tokens)
+        merged = merge_pages(pages, paginate_path)
+        if merged is ABSENT:
+            return declared.default
+        return merged
+
+
+def merge_pages(pages: Iterator[Mapping[str, Any]], list_path: str) -> Any:
+    """Join the pages' lists at a dotted path, or return ABSENT if none has one. ALL_LISTS gives a dict."""
+    if list_path != ALL_LISTS:
+        parts = [get_path(page, list_path) for page in pages]
+        found = [part for part in parts if part is not ABSENT]
+        if not found:
+            return ABSENT
+        return [item for part in found for item in part]
+
+    lists: dict[str, list[Any]] = {}
+    for page in pages:
+        for name, value in page.items():
+            if isinstance(value, list):
+                lists.setdefault(name, []).extend(value)
+    return lists
+
+
+def _matches_code(error: ClientError, code: str, codes: tuple[str, ...]) -> bool:
+    """Match an error against entries of the form `Code` or `Code: start of the message`."""
+    message = f"{code}: {get_error_message(error)}"
+    return any(code == pattern or (": " in pattern and message.startswith(pattern)) for pattern in codes)

@@ -1,0 +1,118 @@
+"""Decides which values to expect of a resource, from its stored snapshot and any deploy since then.
+
+Terms:
+    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
+    absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
+    read format: The version of the way a property is read, which an upgrade of Driftwarden can change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.property_paths import overlaps
+from driftwarden.resources.registry import get_read_formats
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.absorbed import restore_absorbed
+from driftwarden.scan.snapshots.capture import read_capture
+from driftwarden.scan.snapshots.deployment_change import DeploymentChange
+from driftwarden.scan.snapshots.deployments import (
+    describe_deployment,
+)
+from driftwarden.scan.snapshots.document import (
+    DeploymentSnapshot,
+    ResourceSnapshot,
+)
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.updates import (
+    follow_stack_tags,
+    update_read_formats,
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Expectation:
+    """What a read of one resource is compared with.
+
+    Attributes:
+        snapshot: The stored snapshot, or an empty one for a new or replaced resource.
+        deployment: The current deployment and its capture. It supersedes `snapshot.deployment`.
+        record: The resource's expected state, corrected for absorbed edits and stack tags.
+        is_corrected: Whether that correction changed the state that the first scan used.
+        still_open_paths: The paths of earlier findings that would stay open without a comparison.
+        encoder: Converts the resource's values to their stored form, in which secrets are hashed.
+    """
+
+    snapshot: ResourceSnapshot
+    deployment: DeploymentSnapshot
+    record: ResourceState
+    is_corrected: bool
+    still_open_paths: Sequence[Path]
+    encoder: ValueEncoder
+
+
+@dataclass(frozen=True)
+class ExpectationBuilder:
+    """Builds expectations for one stack. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
+
+    scanner: ResourceScanner
+    findings: OpenFindingChecker
+    now: str
+
+    def build(
+        self, result: ResourceScanResult, stored: ResourceSnapshot | None, encoder: ValueEncoder
+    ) -> Expectation:
+        """Return what to expect of a resource that was read. `stored` is None if it has no snapshot yet."""
+        record = encoder.record
+        snapshot, deployment = self._follow_deployment(stored, result, encoder)
+        still_open_paths = self.findings.list_live_paths(result)
+
+        # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
+        accepted = self.scanner.accepted_captures.get(record.logical_id, ())
+        absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
+        restored_record = restore_absorbed(deployment, absorbed, result, encoder)
+        snapshot_with_tags, corrected_record = follow_stack_tags(snapshot, restored_record, result.live or {})
+        return Expectation(
+            snapshot=snapshot_with_tags,
+            deployment=deployment,
+            record=replace(corrected_record, schema_date=deployment.schema_date),
+            is_corrected=corrected_record != record,
+            still_open_paths=still_open_paths,
+            encoder=encoder,
+        )
+
+    def _follow_deployment(
+        self, stored: ResourceSnapshot | None, result: ResourceScanResult, encoder: ValueEncoder
+    ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
+        """Return the snapshot to continue with, and the resource's current deployment."""
+        record = encoder.record
+        origin = self.scanner.state.origin
+        if stored is None or stored.deployment is None:
+            return create_snapshot(self.now), describe_deployment(
+                encoder, origin, read_capture(result, record)
+            )
+
+        old = stored.deployment
+        if old.read_formats != get_read_formats(record):
+            changed = self.findings.list_open_paths(result)
+            if stored.side_effects:
+                changed += [change.path for change in stored.side_effects.changes]
+            old = update_read_formats(old, changed, encoder.encode(read_capture(result, record)), record)
+        # The ETag identifies the stack's state, so an equal one means that nothing was deployed.
+        if old.state_etag == origin.etag:
+            return stored, old
+
+        new = describe_deployment(encoder, origin, read_capture(result, record))
+        if old.identity != new.identity:  # The resource was replaced.
+            return create_snapshot(self.now), new
+        change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
+        return stored, change.apply(result, self.scanner.context)
+
+
+def create_snapshot(now: str) -> ResourceSnapshot:
+    """Return a snapshot without values."""
+    return ResourceSnapshot(captured_at=now, values={})

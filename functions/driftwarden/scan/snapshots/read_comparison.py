@@ -1,0 +1,148 @@
+"""Adds to a resource's result the changes that only its snapshot from earlier scans can show.
+
+Terms:
+    capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
+    absorbed: An edit that was live during a deploy, so that cdkd recorded it as an expected value.
+    hidden value: A declared value that we cannot resolve, such as a NoEcho parameter. Its hash is compared.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.property_paths import overlaps
+from driftwarden.resources.schema import get_schema_date
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.absorbed import mark_absorbed
+from driftwarden.scan.snapshots.acceptances import list_acceptances
+from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
+from driftwarden.scan.snapshots.document import (
+    DeploymentSnapshot,
+    ForeignPolicySnapshot,
+    UnresolvedSnapshot,
+)
+from driftwarden.scan.snapshots.expectation import Expectation
+from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
+
+
+@dataclass(frozen=True, kw_only=True)
+class ComparedRead:
+    """A result with the changes since the snapshot, and the inputs for the next snapshot.
+
+    Attributes:
+        unresolved: The hashes of hidden values to store.
+        foreign_policies: The hashes of other stacks' policies to store.
+    """
+
+    result: ResourceScanResult
+    capture: CaptureComparison
+    unresolved: dict[str, UnresolvedSnapshot]
+    foreign_policies: dict[str, ForeignPolicySnapshot]
+
+
+class ReadComparison:
+    """Compares one read, `result`, with what the snapshot expects. `findings` has those of earlier scans."""
+
+    def __init__(
+        self,
+        result: ResourceScanResult,
+        expectation: Expectation,
+        scanner: ResourceScanner,
+        findings: OpenFindingChecker,
+    ) -> None:
+        self._result = result
+        self._expectation = expectation
+        self._scanner = scanner
+        self._findings = findings
+        captured = expectation.deployment.observed or {}
+        self._capture = CaptureComparison(
+            captured, expectation.record, result, expectation.encoder, scanner.context
+        )
+
+    def needs_rescan(self) -> bool:
+        """Return whether the result may be outdated, or was compared with the wrong expected values."""
+        result = self._result
+        deployment = self._expectation.deployment
+        # An outdated batch response must neither report a change nor end an operator's acceptance of one.
+        if result.used_prefetch:
+            acceptances = list_acceptances(self._scanner.state, result)
+            has_acceptance = any(item.id not in deployment.ended_acceptances for item in acceptances)
+            if has_acceptance or any(self._capture.iter_changes()):
+                return True
+        # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
+        has_older_schema = deployment.schema_date < get_schema_date()
+        if has_older_schema and any(item.source is Source.CAPTURE for item in result.differences):
+            return True
+        return self._expectation.is_corrected
+
+    def compare(self, earlier: DeploymentSnapshot | None, now: str, *, is_scanner: bool) -> ComparedRead:
+        """Compare the hidden values, the capture, and the policies of other stacks.
+
+        Args:
+            earlier: The deployment as the last scan stored it, if any.
+            now: The time of this scan (ISO 8601, UTC).
+            is_scanner: Whether the caller stores the new hashes.
+        """
+        snapshot = self._expectation.snapshot
+        encoder = self._expectation.encoder
+        tracker = UnresolvedValueTracker(
+            snapshot.unresolved, encoder, now, self._scanner, self._expectation.still_open_paths
+        )
+        with_hidden_changes = self._compare_hidden_values(tracker, is_scanner=is_scanner)
+        with_all_changes = self._add_capture_changes(with_hidden_changes)
+        with_checked_policies, policies = check_hidden_policies(
+            with_all_changes, snapshot.foreign_policies, encoder, self._scanner
+        )
+        return ComparedRead(
+            result=self._add_decisions(with_checked_policies, earlier),
+            capture=self._capture,
+            unresolved=tracker.entries,
+            foreign_policies=policies,
+        )
+
+    def _compare_hidden_values(
+        self, tracker: UnresolvedValueTracker, *, is_scanner: bool
+    ) -> ResourceScanResult:
+        """Return the result with the changed hidden values. This fills `tracker` with the hashes to store."""
+        result = self._result
+        changes = tracker.compare(result)
+        resource = result.resource
+        if is_scanner:
+            resource = tracker.excuse_unavailable(resource)
+        with_hashed_paths = replace(resource, hashed_paths=tuple(tracker.hashed_paths))
+        return replace(result, resource=with_hashed_paths, differences=(*result.differences, *changes))
+
+    def _add_capture_changes(self, result: ResourceScanResult) -> ResourceScanResult:
+        """Mark absorbed edits, and add the changes since the capture that the scan does not report yet."""
+        deployment = self._expectation.deployment
+        encoder = self._expectation.encoder
+        since = self._expectation.snapshot.captured_at
+        open_paths = self._findings.list_open_paths(result)
+        differences = [
+            mark_absorbed(item, deployment, open_paths, since, encoder) for item in result.differences
+        ]
+        if self._scanner.policy.undeclared == "ignore":
+            return replace(result, differences=tuple(differences), snapshot_changes=())
+
+        changes = tuple(
+            replace(item, kind=Kind.UNDECLARED, source=Source.SNAPSHOT, since=since, revertible=False)
+            for item in self._capture.iter_changes()
+        )
+        for item in changes:
+            if not overlaps(item.path, (other.path for other in differences)):
+                differences.append(item)
+        return replace(result, differences=tuple(differences), snapshot_changes=changes)
+
+    def _add_decisions(
+        self, result: ResourceScanResult, earlier: DeploymentSnapshot | None
+    ) -> ResourceScanResult:
+        """Add the explanations of how captured values were compared, if the scanner records them."""
+        if not (self._scanner.records_decisions and earlier and earlier.observed):
+            return result
+        # After a deployment, the current capture has parts of this read, so only the earlier one is evidence.
+        decisions = self._capture.iter_decisions(earlier.observed)
+        return replace(result, decisions=(*result.decisions, *decisions))

@@ -1,0 +1,123 @@
+"""Keeps the side effects of a deploy from being reported as drift.
+
+A side effect is an undeclared value that a deploy changed, such as a Glue job's `MaxCapacity`, which follows
+its number of workers. `SideEffectChecker` searches CloudTrail for other writers. Events arrive late, so a
+side effect is first pending. It is confirmed if a scan after `EVENT_HISTORY_LAG` still finds no other writer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.property_paths import overlaps
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.document import (
+    SideEffects,
+)
+from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.redeclared import record_open_finding
+
+if TYPE_CHECKING:
+    from driftwarden.scan.cloudtrail.event_history import EventHistory
+    from driftwarden.scan.snapshots.side_effects import SideEffectChecker
+
+
+@dataclass(frozen=True)
+class SeparatedSideEffects:
+    """A result in which side effects do not count as drift.
+
+    Attributes:
+        pending: The side effects that are suppressed in `result`, for a later scan to check again.
+        confirmed: Those that were removed from `result`. Their values are expected from now on.
+    """
+
+    result: ResourceScanResult
+    pending: SideEffects | None = None
+    confirmed: Sequence[Difference] = ()
+
+
+@dataclass(frozen=True)
+class SideEffectFilter:
+    """Filters the results of one stack. Without both `history` and `events`, every change stays drift."""
+
+    scanner: ResourceScanner
+    findings: OpenFindingChecker
+    history: FindingHistory | None
+    events: EventHistory | None
+    now: str
+
+    def separate(
+        self,
+        result: ResourceScanResult,
+        stored: SideEffects | None,
+        encoder: ValueEncoder,
+        *,
+        was_deployed: bool,
+    ) -> SeparatedSideEffects:
+        """Suppress the pending side effects of a resource, or remove them once they are confirmed.
+
+        Args:
+            result: The resource's result, with the changes since its snapshot.
+            stored: The side effects that an earlier scan left pending.
+            encoder: Converts the resource's values to their stored form.
+            was_deployed: Whether the stack was deployed since the snapshot was stored.
+        """
+        open_paths = self.findings.list_open_paths(result)
+        changes = [item for item in result.differences if item in result.snapshot_changes]
+        # Side effects are stored with their paths, so one with a secret in its path stays drift.
+        storable = [item for item in changes if result.mask_path(item) == item.path]
+        known = []  # Side effects that an earlier scan suppressed.
+        new = []  # Changes that first appear after a deploy.
+        for item in storable:
+            if stored and record_open_finding(item.path, item, encoder) in stored.changes:
+                known.append(item)
+            elif was_deployed and not overlaps(item.path, open_paths):
+                new.append(item)
+
+        effects = None
+        has_candidates = bool(known or new)
+        if has_candidates and self.scanner.state.deployment_started_at and self._checker:
+            effects = self._checker.check(known, new, stored, encoder)
+        if effects is None:
+            return SeparatedSideEffects(result)
+
+        effect_paths = [change.path for change in effects.changes]
+        found = [item for item in storable if item.path in effect_paths]
+        recheck_at = shift_timestamp(effects.seen_at, EVENT_HISTORY_LAG)
+        if self.now >= recheck_at:
+            remaining = tuple(item for item in result.differences if item not in found)
+            return SeparatedSideEffects(replace(result, differences=remaining), confirmed=found)
+        return SeparatedSideEffects(_suppress_until(result, found, recheck_at), pending=effects)
+
+    @cached_property
+    def _checker(self) -> SideEffectChecker | None:
+        # Imported lazily: most deployments change no undeclared value.
+        from driftwarden.scan.snapshots.side_effects import SideEffectChecker
+
+        if self.history and self.events:
+            return SideEffectChecker(self.scanner, self.history, self.events, self.now)
+        return None
+
+
+def _suppress_until(
+    result: ResourceScanResult, side_effects: Sequence[Difference], recheck_at: str
+) -> ResourceScanResult:
+    # Side effects share the kind OTHER_STACK. `recheck_at` tells them apart.
+    suppression = Suppression(
+        kind=SuppressionKind.OTHER_STACK, reason="side effect of the deploy", recheck_at=recheck_at
+    )
+    differences = list(result.differences)
+    for index, item in enumerate(differences):
+        if item in side_effects:
+            differences[index] = replace(item, suppression=suppression)
+    return replace(result, differences=tuple(differences))
