@@ -28,7 +28,9 @@ from driftwarden.fleet.inventory import StackInventory
 from driftwarden.fleet.report import StackRow
 from driftwarden.notifications.causes import Hold, Update, compute_id, format_topic, is_metadata
 from driftwarden.notifications.claims import claim_record
-from driftwarden.notifications.policy import CAUSE_INTERVAL, WEEK, Situation, find_due_reminders
+from driftwarden.notifications.holds import CAUSE_INTERVAL
+from driftwarden.notifications.reminders import find_due_reminders
+from driftwarden.notifications.situation import WEEK, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
 from runtime.function import log_error, logger

@@ -1,11 +1,13 @@
-"""The discovery step of a fleet run."""
+"""The discovery step of a fleet run: it updates the inventory of stacks, and requests the due scans.
+
+A stack is left out if the rule file excludes it, or if another scanner has precedence for it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from functools import partial
 from typing import Any
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
@@ -13,73 +15,110 @@ from coordinate_fleet.listings import collect_listings, load_inventory, resolve_
 from coordinate_fleet.precedence import Precedence
 from coordinate_fleet.problems import track_discovery
 from coordinate_fleet.rule_file import record_rule_file
-from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, plan_scans
+from coordinate_fleet.scan_events import write_scan_events
+from coordinate_fleet.schedule import group_scans, plan_scans
 from coordinate_fleet.sender import FleetSender
-from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
+from driftwarden.findings.rules import RuleRecord
 from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.discovery import InventoryChanges, refresh_inventory
-from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory, build_scan_request
+from driftwarden.fleet.inventory import FleetMember, MemberAccounts, StackInventory
 from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.reports.storage.keys import build_fleet_key
+from driftwarden.scan.cloudtrail.marks import RegionMarks
 from runtime.function import log_error, logger
+
+
+@dataclass(frozen=True, slots=True)
+class _RuleSettings:
+    """The settings of the rule file that a run applies."""
+
+    exclusions: Sequence[Exclusion]
+    reminder_seconds: Mapping[SeverityLevel, int]
+
+
+@dataclass(frozen=True, slots=True)
+class _Listed:
+    """What a run found: the accounts, the stacks of each state source, and what event history has shown."""
+
+    accounts: MemberAccounts
+    stacks: Mapping[StateSource, StackListing]
+    marks: Sequence[RegionMarks]
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
     """Write a scan event for each stack that is due to S3, and store what cannot be watched.
 
     Returns:
-        `found`, the number of scans, and the `bucket` and key (`regions`) of the list of their groups.
+        The fields that the state machine reads. `found` is the number of scans. `regions` is the S3 key of
+        `regions.jsonl` in `bucket`, which lists the groups of scans.
 
     Raises:
         PublishError: An S3 request failed.
     """
     bucket = environment.bucket
-    name = event.name
-    previous, corruption = load_inventory(bucket, name)
-    accounts, listings, marks = collect_listings(event, environment, previous)
-    precedence = _build_precedence(event, environment, accounts)
+    previous, corruption = load_inventory(bucket, event.name)
+    listed = _Listed(*collect_listings(event, environment, previous))
+    precedence = _build_precedence(event, environment, listed.accounts)
     rules = record_rule_file(event, environment)
-    # If the rule file is unavailable, the settings of the previous run still apply.
-    rule_settings = rules or previous
-    exclusions = drop_expired(rule_settings.exclusions, datetime.now(UTC))
+    changes = _compare_with_previous(event, listed, previous, precedence, _choose_settings(rules, previous))
 
+    due, next_inventory = plan_scans(event, bucket, changes, rules)
+    account_count = len({member.account for member in changes.discovered})
+    groups = group_scans(event, due, account_count)
+    group_list_key = write_scan_events(bucket, event, groups)
+
+    _store_problems(event, environment, changes, corruption)
+    # Saved last, so that the next run finds the same removed stacks if their notices were lost.
+    bucket.put(build_fleet_key(event.name, "inventory.json"), next_inventory.to_json_bytes())
+    logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
+    return {"found": sum(map(len, groups)), "bucket": bucket.name, "regions": group_list_key}
+
+
+def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _RuleSettings:
+    """Return the settings of the rule file, or those of the previous run if the file is unavailable."""
+    now = datetime.now(UTC)
+    if rules is None:
+        return _RuleSettings(drop_expired(previous.exclusions, now), previous.reminder_seconds)
+    return _RuleSettings(drop_expired(rules.exclusions, now), rules.reminder_seconds)
+
+
+def _compare_with_previous(
+    event: FleetEvent,
+    listed: _Listed,
+    previous: StackInventory,
+    precedence: Precedence,
+    settings: _RuleSettings,
+) -> InventoryChanges:
+    """Return this run's inventory, with the stacks that are new or removed since the previous run."""
     selection = {key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet}
     listed_at = format_timestamp(parse_timestamp(event.started))
     appeared_at = listed_at
     if selection != previous.selection:
         appeared_at = ""  # A stack that only another selection adds is not new.
 
-    watched, excluded = _divide_known_stacks(previous, precedence, exclusions)
-    selected = {
-        source: _omit_skipped(precedence, exclusions, source, found) for source, found in listings.items()
+    # Both sides leave out the same stacks, so that a newly excluded stack does not count as removed.
+    watched, excluded = _divide_known_stacks(previous, precedence, settings.exclusions)
+    watched_before = previous.model_copy(update={"members": watched})
+    watched_now = {
+        source: _omit_skipped(precedence, settings.exclusions, source, listing)
+        for source, listing in listed.stacks.items()
     }
-    changes = refresh_inventory(
-        selected, previous.model_copy(update={"members": watched}), accounts, appeared_at
-    )
-    update = {
-        "marks": marks,
-        "exclusions": exclusions,
-        "reminder_seconds": rule_settings.reminder_seconds,
+    changes = refresh_inventory(watched_now, watched_before, listed.accounts, appeared_at)
+
+    run_fields = {
+        "marks": listed.marks,
+        "exclusions": settings.exclusions,
+        "reminder_seconds": settings.reminder_seconds,
         "excluded": excluded,
         "listed_at": listed_at,
         "selection": selection,
     }
-    changes = replace(changes, inventory=changes.inventory.model_copy(update=update))
-    due, inventory = plan_scans(event, bucket, changes, rules)
-    groups = group_scans(event, due, len({member.account for member in changes.discovered}))
-    regions_key = _write_scan_events(bucket, event, groups)
-    _store_problems(event, environment, changes, corruption)
-    # Saved last, so that the next run finds the same removed stacks if their notices were lost.
-    bucket.put(build_fleet_key(name, "inventory.json"), inventory.to_json_bytes())
-    logger.info("Discovered %d stacks", len(changes.discovered), extra={"new": len(changes.new)})
-    return {"found": sum(map(len, groups)), "bucket": bucket.name, "regions": regions_key}
+    return replace(changes, inventory=changes.inventory.model_copy(update=run_fields))
 
 
 def _divide_known_stacks(
@@ -134,34 +173,3 @@ def _omit_skipped(
         if not is_skipped and not find_exclusion(exclusions, stack):
             refs.append(stack.ref)
     return replace(listing, refs=refs)
-
-
-def _write_scan_events(bucket: ReportBucket, event: FleetEvent, groups: Sequence[Sequence[DueScan]]) -> str:
-    """Write a file of scan events for each group, and return the key of their list.
-
-    Each line of the list has the `bucket`, the file's `key` and the prefix for the `results`.
-    """
-    build_key = partial(build_run_key, event.name, event.run)
-    deadline = compute_deadline(event)
-    stacks = [build_stack_path(scan.member.stack_id) for group in groups for scan in group]
-    bucket.put(build_key("requested.json"), dumps({"deadline": deadline, "stacks": stacks}))
-
-    def write_group(number: int) -> dict[str, Any]:
-        group = groups[number]
-        folder = f"{group[0].member.account}/{number}"
-        scans = []
-        for scan in group:
-            request: dict[str, Any] = build_scan_request(event.name, scan.member.stack_id)
-            request["deadline"] = deadline
-            if scan.services:
-                request["services"] = scan.services
-            scans.append(request)
-        key = _put_lines(bucket, build_key(f"{folder}/stacks.jsonl"), scans)
-        return {"bucket": bucket.name, "key": key, "results": build_key(f"{folder}/results")}
-
-    return _put_lines(bucket, build_key("regions.jsonl"), map_concurrently(write_group, range(len(groups))))
-
-
-def _put_lines(bucket: ReportBucket, key: str, items: Iterable[dict[str, Any]]) -> str:
-    bucket.put(key, b"".join(dumps(item) + b"\n" for item in items), "application/jsonl")
-    return key

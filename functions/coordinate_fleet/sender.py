@@ -31,8 +31,8 @@ from driftwarden.notifications.causes import Hold, Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.policy import Situation
 from driftwarden.notifications.sinks.sns import has_owner_topic
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path

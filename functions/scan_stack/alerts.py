@@ -21,7 +21,7 @@ from driftwarden.fleet.alert_queue import AlertRequest, queue_alerts
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.policy import Situation
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import has_due_updates, list_updates
 from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_stack_path
 from runtime.function import log_error, redactor, report_missing_subscriber

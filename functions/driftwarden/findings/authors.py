@@ -17,8 +17,9 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorState, Edit
-from driftwarden.findings.evidence import ScanEvidence, identify_value
+from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG, FindingState, TrackedFinding
 from driftwarden.findings.revisions import MAX_DEFERRAL, add_value

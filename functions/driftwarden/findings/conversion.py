@@ -13,7 +13,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt_pair, shorten_middle
 from driftwarden.core.model import ABSENT, SeverityLevel
 from driftwarden.core.policy_copies import add_target, get_target
-from driftwarden.findings.evidence import digest_live_value, identify_value
+from driftwarden.findings.digests import digest_live_value, identify_value
 from driftwarden.findings.gaps import digest_gaps
 from driftwarden.findings.model import (
     COVERAGE_GAP_ID,
@@ -23,13 +23,7 @@ from driftwarden.findings.model import (
     Revisions,
     TrackedFinding,
 )
-from driftwarden.findings.parts import (
-    Assessment,
-    ResourceNames,
-    Timeline,
-    TrackedEvidence,
-    ValueDetails,
-)
+from driftwarden.findings.parts import Assessment, ResourceNames, Timeline, TrackedEvidence, ValueDetails
 from driftwarden.findings.variants import digest_variant, list_other_accounts
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport

@@ -11,7 +11,7 @@ from typing import Final
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
-from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.document import ScanReport
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.evidence import has_redacted_value, identify_value
+from driftwarden.findings.digests import has_redacted_value, identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, Revisions, TrackedFinding
 from driftwarden.findings.parts import Closure

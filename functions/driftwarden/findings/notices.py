@@ -15,7 +15,8 @@ from typing import Final
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.evidence import ScanEvidence, identify_value
+from driftwarden.findings.digests import identify_value
+from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState
 from driftwarden.reports.display import format_difference, format_location, format_suppression

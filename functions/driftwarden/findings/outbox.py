@@ -12,12 +12,37 @@ from __future__ import annotations
 import hashlib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from driftwarden.findings.event import EventType, format_event
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import close_if_destroyed
 from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
+
+
+@dataclass(frozen=True, slots=True)
+class _Marker:
+    """What the log says about a finding. The fields are the three words of its stored text."""
+
+    status: str
+    severity_and_digest: str
+    author_count: str
+
+    @classmethod
+    def from_finding(cls, finding: TrackedFinding) -> _Marker:
+        authors = finding.attribution.author_corrections
+        if finding.attribution.who:
+            authors += 1
+        return cls(_get_status(finding), f"{finding.level}:{finding.digest}", str(authors))
+
+    @classmethod
+    def parse(cls, text: str) -> _Marker:
+        status, _, rest = text.partition(" ")
+        severity_and_digest, _, author_count = rest.partition(" ")
+        return cls(status, severity_and_digest, author_count)
+
+    def format(self) -> str:
+        return f"{self.status} {self.severity_and_digest} {self.author_count}"
 
 
 def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFinding] = ()) -> FindingHistory:
@@ -31,18 +56,25 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
     suppressed = _index_suppressed(history, once_suppressed)
     still_open = {key: finding for key, finding in findings.items() if finding.is_open}
 
+    last_markers = {key: _Marker.parse(text) for key, text in history.logged.items() if text}
     logged = {}
     lines_by_day = defaultdict(list)
     # A key can be in several lists. An open finding wins over a suppressed one, and that over a closed one.
     for key, finding in (findings | suppressed | still_open).items():
-        last = history.logged.get(key, "")
-        is_logged_as_closed = bool(last) and not last.startswith(EventType.OPENED)
+        last = last_markers.get(key)
+        is_logged_as_closed = last is not None and last.status != EventType.OPENED
         if is_logged_as_closed and not finding.is_open and key not in suppressed:
-            logged[key] = last
+            logged[key] = history.logged[key]
             continue
-        logged[key] = _format_marker(finding)
-        for time, event in _derive_events(finding, last, history.updated_at):
-            lines_by_day[time[:10]].append(_format_line(history, finding, time, event))
+
+        logged[key] = _Marker.from_finding(finding).format()
+        if last is None:
+            events = _derive_first_events(finding, history.updated_at)
+        else:
+            events = _derive_events_since(last, finding, history.updated_at)
+        for time, event in events:
+            day = time[:10]
+            lines_by_day[day].append(_format_line(history, finding, time, event))
 
     number = history.event_batches
     if lines_by_day:
@@ -79,37 +111,30 @@ def _get_status(finding: TrackedFinding) -> EventType:
     return EventType.ENDED
 
 
-def _format_marker(finding: TrackedFinding) -> str:
-    """Format what the log says about a finding as `status content authors`."""
-    authors = finding.attribution.author_corrections
-    if finding.attribution.who:
-        authors += 1
-    return f"{_get_status(finding)} {finding.level}:{finding.digest} {authors}"
+def _derive_first_events(finding: TrackedFinding, now: str) -> Iterator[tuple[str, EventType]]:
+    """Yield the time and type of each event of a finding that was never logged. It may be closed already."""
+    was_never_open = finding.suppression and finding.timeline.first_seen == finding.timeline.since
+    if not was_never_open:
+        yield finding.timeline.first_seen, EventType.OPENED
+    status = _get_status(finding)
+    if status is not EventType.OPENED:
+        yield _get_closing_time(finding, now, is_same_status=False), status
 
 
-def _derive_events(finding: TrackedFinding, last: str, now: str) -> Iterator[tuple[str, EventType]]:
-    """Yield the time and type of each event between the marker `last` and the finding's present state.
-
-    `last` is "" for a finding that was never logged. That one first gets OPENED, unless it was suppressed
-    from the start. Then at most one event follows:
+def _derive_events_since(last: _Marker, finding: TrackedFinding, now: str) -> Iterator[tuple[str, EventType]]:
+    """Yield the time and type of at most one event, which leads from `last` to the finding's present state.
 
     - Open with the same severity and value, but another author: ATTRIBUTED.
     - Closed, with another status, severity or value: ENDED, ACCEPTED or IGNORED.
     - Still open, with another severity or value: CHANGED.
     - Open again: OPENED.
     """
-    marker = _format_marker(finding)
+    current = _Marker.from_finding(finding)
     status = _get_status(finding)
-    was_never_open = finding.suppression and finding.timeline.first_seen == finding.timeline.since
-    is_same_status = last.split()[:1] == marker.split()[:1]
-    is_same_status_and_value = last.split()[:2] == marker.split()[:2]
-    if not last and not was_never_open:
-        yield finding.timeline.first_seen, EventType.OPENED
-    if status is EventType.OPENED and not last:
-        return
-
-    if is_same_status_and_value:
-        if status is EventType.OPENED and last != marker and finding.attribution.who:
+    is_same_status = last.status == current.status
+    if is_same_status and last.severity_and_digest == current.severity_and_digest:
+        has_new_author = last.author_count != current.author_count and finding.attribution.who
+        if status is EventType.OPENED and has_new_author:
             yield now, EventType.ATTRIBUTED
     elif status is not EventType.OPENED:
         yield _get_closing_time(finding, now, is_same_status=is_same_status), status

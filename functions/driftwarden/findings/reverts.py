@@ -39,7 +39,7 @@ def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHis
         if remaining and revert.due_at <= document.started_at:
             settled.add(revert.id)
             notices.append(_build_notice(revert, remaining))
-        elif not remaining and evidence.was_compared(revert.logical_id, revert.path):
+        elif not remaining and evidence.was_path_compared(revert.logical_id, revert.path):
             settled.add(revert.id)
             findings = [_credit_revert(finding, revert) for finding in findings]
     update = {"findings": findings, "settled_reverts": sorted(settled)}

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.ends import is_still_closed
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.model import ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.reports.document import ScanReport
@@ -58,7 +59,7 @@ def track_rating(previous: TrackedFinding, finding: TrackedFinding, now: str) ->
 def confirm_end(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
     """Return a closed finding with a revision for its end, and with whether this scan confirms that end."""
     document = evidence.document
-    is_unchecked = not evidence.confirms_end(finding)
+    is_unchecked = not is_still_closed(evidence, finding)
     was_pending_critical = finding.revisions.pending_since and finding.level is SeverityLevel.CRITICAL
     if was_pending_critical and finding.state is FindingState.RESOLVED:
         # It waited for another stack, which never declared the value. The exposure was real, so it gets a

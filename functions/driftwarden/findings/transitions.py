@@ -20,7 +20,9 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.conversion import convert_finding, extract_findings
-from driftwarden.findings.evidence import ScanEvidence, identify_value
+from driftwarden.findings.digests import identify_value
+from driftwarden.findings.ends import find_end, find_routine, get_suppression
+from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.gaps import follow_gaps
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import (
@@ -31,10 +33,7 @@ from driftwarden.findings.model import (
     Revisions,
     TrackedFinding,
 )
-from driftwarden.findings.parts import (
-    Attribution,
-    Closure,
-)
+from driftwarden.findings.parts import Attribution, Closure
 from driftwarden.findings.revisions import (
     MAX_DEFERRAL,
     confirm_end,
@@ -72,7 +71,7 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
 
     findings = {}
     for key, finding in previous.items():
-        if not evidence.was_compared(finding.logical_id, parse_path(finding.path)):
+        if not evidence.was_path_compared(finding.logical_id, parse_path(finding.path)):
             findings[key] = finding
 
     for reported in document.findings:
@@ -208,7 +207,7 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence) -> TrackedF
         return previous
 
     # 2. The scan proves that it has ended.
-    end = evidence.find_end(previous)
+    end = find_end(evidence, previous)
     if end and end.state is not previous.state:
         return _apply_end(previous, end, evidence)
 
@@ -223,14 +222,14 @@ def _update_absent(previous: TrackedFinding, evidence: ScanEvidence) -> TrackedF
 def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence) -> TrackedFinding:
     """Close a finding. Its end gets no alert if it would tell subscribers nothing new."""
     finding = close_finding(previous, end.state, evidence.document.finished_at)
-    suppression = evidence.get_suppression(previous, end.state)
+    suppression = get_suppression(evidence, previous, end.state)
 
     if end.state is FindingState.IGNORED and _needs_no_end_alert(previous, suppression):
         # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
         # The finding is new again once that is undone.
         finding = discard_values(finding)
     elif end.state is FindingState.RESOLVED:
-        routine = evidence.find_routine(previous)
+        routine = find_routine(evidence, previous)
         if routine:
             suppression = routine.suppression
             if identify_value(routine) == previous.digest:

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.reports.document import ScanReport
 
 _MAX_OTHER_ACCOUNTS: Final = 10

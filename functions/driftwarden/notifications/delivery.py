@@ -30,9 +30,10 @@ from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import select_members
 from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
-from driftwarden.notifications.policy import Decision, Situation, decide
+from driftwarden.notifications.policy import Decision, decide
 from driftwarden.notifications.publisher import Publisher
 from driftwarden.notifications.recording import record_ended_members, record_messages, record_updates
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 
 CHAT: Final = "chat"

@@ -22,6 +22,8 @@ MESSAGES_PER_ACCOUNT: Final = 10
 
 Grouping: TypeAlias = Literal["", "cause", "deleted", "overflow", "inventory", "reminder"]
 """Why a message has several updates. It is empty for the alert of one stack."""
+UNGROUPED: Final = ""
+"""The `Grouping` of the news of one stack or rule file."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -10,7 +10,8 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
-from driftwarden.notifications.policy import DAY, WEEK, Situation, decide
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.situation import DAY, WEEK, Situation
 from driftwarden.notifications.updates import list_updates
 
 _NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'

@@ -25,7 +25,7 @@ from driftwarden.findings.sent import IncidentMember, ReminderCounts, SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.comparison import get_notice_id, get_sent_alerts
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.policy import CAUSE_INTERVAL, NOTICE_WINDOW
+from driftwarden.notifications.holds import CAUSE_INTERVAL, NOTICE_WINDOW
 
 _MAX_AUTOMATION_LINES: Final = 20
 _METADATA_MEMORY: Final = timedelta(days=30)

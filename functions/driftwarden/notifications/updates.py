@@ -247,7 +247,7 @@ def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> 
     """Return whether the only revisions since an alert are a value that a rule hides, and the end.
 
     The hidden value has a revision because its author was confirmed late, which the scanner handles in
-    `findings/evidence.py`. A route that knows the value before it needs only the end.
+    `findings/ends.py`. A route that knows the value before it needs only the end.
     """
     if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
         return False

@@ -19,18 +19,9 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from runtime.function import redactor
-from tests.support.handlers.change_events import (
-    ChangeEventHarness,
-    make_write_event,
-)
+from tests.support.handlers.change_events import ChangeEventHarness, make_write_event
 from tests.support.handlers.deployed import SCANNER_CLOCK_USERS
-from tests.support.handlers.fleet import (
-    ACCOUNTS,
-    OWN_READER_ARN,
-    SECRET,
-    FleetHarness,
-    build_role_arn,
-)
+from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, SECRET, FleetHarness, build_role_arn
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 MEMBER = ACCOUNTS[0]
@@ -291,7 +282,7 @@ def test_marked_resource_is_read_again_until_an_outage_ends(fleet: EventFleet) -
 def test_changes_of_an_ignore_file_beyond_the_limit_are_sent_together_by_the_next_run(
     fleet: EventFleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.notifications.policy._NOTICE_MESSAGES", 1)
+    monkeypatch.setattr("driftwarden.notifications.holds._NOTICE_MESSAGES", 1)
     for name in ("First", "Second", "Third"):
         rule = f'[[ignore]]\ntype = "*"\npath = "Tags.{name}"\nreason = "billing"\n'
         fleet.client(MEMBER, "s3").put_object(

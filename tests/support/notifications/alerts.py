@@ -28,7 +28,8 @@ from driftwarden.notifications.alert.text import format_alert_text
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
@@ -103,7 +104,7 @@ def assume_ends(document: ScanReport, history: FindingHistory) -> ScanInputs:
     ends = {
         f.key: FindingEnd(FindingState.RESOLVED if f.logical_id in names else FindingState.REMOVED)
         for f in history.list_live_findings()
-        if evidence.was_compared(f.logical_id, path := parse_path(f.path))
+        if evidence.was_path_compared(f.logical_id, path := parse_path(f.path))
         and not overlaps(
             path, (other.path for other in document.findings if other.logical_id == f.logical_id)
         )

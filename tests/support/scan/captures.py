@@ -25,12 +25,9 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import FindingState, TrackedFinding
-from driftwarden.findings.parts import (
-    Timeline,
-    TrackedEvidence,
-)
+from driftwarden.findings.parts import Timeline, TrackedEvidence
 from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator

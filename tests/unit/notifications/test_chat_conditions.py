@@ -13,8 +13,9 @@ from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.comparison import get_notice_id
 from driftwarden.notifications.delivery import deliver
-from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from tests.support.notifications.builders import (
     DESTROYED,

@@ -15,7 +15,8 @@ from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.causes import Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.delivery import deliver, deliver_shared
-from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import has_due_updates, list_updates
 from tests.support.notifications.builders import (
     EARLIER,

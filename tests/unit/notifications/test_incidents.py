@@ -21,7 +21,8 @@ from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.policy import Situation, decide
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_stack_path
 from tests.support.notifications.builders import (

@@ -11,7 +11,9 @@ import pytest
 from driftwarden.findings.sent import ReminderCounts, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.policy import DAY, WEEK, Situation, decide, find_due_reminders
+from driftwarden.notifications.policy import decide
+from driftwarden.notifications.reminders import find_due_reminders
+from driftwarden.notifications.situation import DAY, WEEK, Situation
 from driftwarden.notifications.updates import WEEKLY
 from tests.support.notifications.builders import (
     DESTROYED,

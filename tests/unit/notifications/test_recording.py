@@ -13,8 +13,8 @@ from driftwarden.findings.sent import ReminderCounts, SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.comparison import get_notice_id
 from driftwarden.notifications.grouping import Message
-from driftwarden.notifications.policy import DAY
 from driftwarden.notifications.recording import record_messages, record_updates
+from driftwarden.notifications.situation import DAY
 from tests.support.notifications.builders import (
     DESTROYED,
     EARLIER,

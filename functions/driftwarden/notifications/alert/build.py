@@ -32,7 +32,8 @@ from driftwarden.notifications.alert.model import (
     AlertStacks,
 )
 from driftwarden.notifications.alert.notes import list_introduction, list_notes
-from driftwarden.notifications.alert.outline import Outline, list_stacks
+from driftwarden.notifications.alert.ordering import list_stacks
+from driftwarden.notifications.alert.outline import Outline
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import SenderContext, StoredReport
@@ -138,7 +139,7 @@ def _build_subject(outline: Outline, headline: Headline, context: SenderContext)
         return format_subject(level, kind, "rule file", headline)
     if outline.grouping in ("inventory", "reminder"):
         return format_subject(level, outline.grouping, context.name, headline)
-    if outline.grouping:
+    if outline.is_grouped:
         return format_subject(level, kind, context.name, headline)
     stack = outline.stacks[0]
     location = stack.region

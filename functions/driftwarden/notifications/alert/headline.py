@@ -61,7 +61,7 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
     """Return the sentence of the leading finding with a count of the rest, or else what happened."""
     if outline.rule_file:
         return Headline(_describe_rule_file(outline))
-    if outline.grouping:
+    if outline.is_grouped:
         return _describe_group(outline, entries)
     headline = _describe_stack(outline, entries)
     if outline.scan:

@@ -16,7 +16,7 @@ from driftwarden.findings.sent import ReminderCounts
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
-from driftwarden.notifications.policy import DAY, WEEK
+from driftwarden.notifications.situation import DAY, WEEK
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
 
@@ -42,7 +42,7 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
     if outline.grouping == "overflow" and outline.stacks:
         account = outline.stacks[0].account
         return [f"Account {account} has more than {MESSAGES_PER_ACCOUNT} alerts now. These are the rest."]
-    if message.interval is None or not outline.grouping:
+    if message.interval is None or not outline.is_grouped:
         return []
     title = _REMINDER_TITLES.get(message.interval, "Reminder")
     if not outline.updates:

@@ -1,18 +1,15 @@
-"""Sorts the updates of a message by cause, and chooses its leading finding.
+"""Chooses what an alert shows: its causes, its leading finding, and the scan of its stack.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Cause: What the updates of several stacks can share, such as the same property of one resource type.
-    Variant: Identifies a live value, apart from the names of its stack and resource.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final
 
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult
@@ -21,13 +18,11 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.notifications.alert.loader import AlertLoader
+from driftwarden.notifications.alert.ordering import list_stacks, sort_by_cause
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import StoredReport
-from driftwarden.notifications.grouping import Grouping, Message
+from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
 from driftwarden.reports.document import ScanReport
-
-_OPEN_CHANGES: Final = ("new", "changed", "raised", "open")
-"""The values of `Update.change` for something that is still open."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,14 +69,19 @@ class Outline:
 
     @cached_property
     def grouping(self) -> Grouping:
-        """Why the updates share a message. Empty for the news of one stack or rule file."""
+        """Why the updates share a message. `UNGROUPED` for the news of one stack or rule file."""
         if self.rule_file:
-            return ""
+            return UNGROUPED
         if self.message.grouping:
             return self.message.grouping
         if all(update.is_about_stack for update in self.message.updates):
-            return ""
+            return UNGROUPED
         return "cause"
+
+    @property
+    def is_grouped(self) -> bool:
+        """Whether the alert is laid out by cause, and not as the news of one stack or rule file."""
+        return self.grouping != UNGROUPED
 
     @cached_property
     def replaced_ends(self) -> dict[Update, Update]:
@@ -103,8 +103,7 @@ class Outline:
     def causes(self) -> list[list[Update]]:
         """The updates of each cause, with the most important cause first."""
         distinct = (update for update in self.message.updates if update not in self.replaced_ends)
-        groups = group_by(distinct, lambda update: update.cause)
-        return sorted(map(_sort_examples_first, groups.values()), key=_rank_cause)
+        return sort_by_cause(distinct)
 
     @cached_property
     def updates(self) -> list[Update]:
@@ -124,7 +123,7 @@ class Outline:
         if self.grouping == "deleted":
             return None
         candidates = self.updates
-        if self.grouping:
+        if self.is_grouped:
             # The subject of a group is about its first cause, which may be a problem.
             candidates = self.updates[:1]
         for update in candidates:
@@ -136,7 +135,7 @@ class Outline:
     @cached_property
     def scan(self) -> StackScan | None:
         """The stack of a message without a grouping, if its history and report can be loaded."""
-        if self.grouping or not self.stacks:
+        if self.is_grouped or not self.stacks:
             return None
         stack = self.stacks[0]
         history = self.loader.load_history(stack)
@@ -172,31 +171,3 @@ class Outline:
             if report := self.loader.load_report(stack, finding):
                 return list(filter(is_incomplete, report.stored.document.uncompared))
         return []
-
-
-def list_stacks(updates: Iterable[Update]) -> list[StackId]:
-    """List the stacks of some updates, each once."""
-    return list(dict.fromkeys(update.stack for update in updates if update.stack))
-
-
-def _rank_cause(group: Sequence[Update]) -> tuple[object, ...]:
-    """Sort by severity. Then news precede reminders, and a cause in many stacks precedes one in few."""
-    first = group[0]
-    is_reminder = first.change == "open"
-    is_closed = first.change not in _OPEN_CHANGES
-    return first.cause.rank, is_reminder, -len(list_stacks(group)), is_closed, first.change != "new"
-
-
-def _sort_examples_first(group: Sequence[Update]) -> list[Update]:
-    """Start with one update for each value, and continue with one for each stack.
-
-    The rarest values come first, so that one edit cannot hide among many that look alike.
-    """
-    counts = Counter(update.other_accounts for update in group)
-    by_value = group_by(group, lambda update: (update.variant, update.other_accounts))
-    variants = sorted(by_value.values(), key=lambda same: (counts[same[0].other_accounts], len(same)))
-    ordered = [same[0] for same in variants]
-    for same in variants:
-        ordered += (own[0] for own in group_by(same, lambda update: update.stack).values())
-    ordered += group
-    return sorted(dict.fromkeys(ordered), key=lambda update: update.change == "open")

@@ -36,7 +36,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
 from driftwarden.core.property_paths import is_within
-from driftwarden.findings.evidence import has_redacted_value
+from driftwarden.findings.digests import has_redacted_value
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner

@@ -30,7 +30,7 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import NotComparedCause, StackId, StackRef
-from driftwarden.findings.evidence import identify_value
+from driftwarden.findings.digests import identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.display import sort_findings

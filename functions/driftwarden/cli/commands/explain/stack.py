@@ -32,8 +32,8 @@ from driftwarden.fleet.alert_state import locate_alert_state
 from driftwarden.fleet.deployment import FleetScanTarget, ScanTarget
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.fleet.watched import WatchedStacks
-from driftwarden.notifications.policy import Situation
 from driftwarden.notifications.reasons import explain_alerts
+from driftwarden.notifications.situation import Situation
 from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store

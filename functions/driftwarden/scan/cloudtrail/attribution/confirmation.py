@@ -27,8 +27,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
 from driftwarden.core.model import Path, StackRef, StackState
 from driftwarden.core.roles import shorten_role
+from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorQuery, AuthorState
-from driftwarden.findings.evidence import identify_value
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.revisions import MAX_DEFERRAL

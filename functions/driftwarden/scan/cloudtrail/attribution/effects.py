@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.property_paths import iter_fields
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.edits import AuthorQuery
-from driftwarden.findings.evidence import digest_live_value
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import Write
 from driftwarden.scan.cloudtrail.attribution.events import is_service_write

@@ -10,8 +10,8 @@ from driftwarden.compare.elements import unwrap_pair
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.edits import AuthorQuery
-from driftwarden.findings.evidence import digest_live_value
 
 _MAX_DIGESTS: Final = 20
 

@@ -21,7 +21,7 @@ from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.unknown_values import contains_unknown
-from driftwarden.findings.evidence import digest_live_value
+from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH

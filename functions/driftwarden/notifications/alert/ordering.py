@@ -1,0 +1,70 @@
+"""Orders the updates of an alert, which may have room for only the first few.
+
+Terms:
+    Update: A finding, problem or notice, compared with its last alert.
+    Cause: What the updates of several stacks can share, such as the same property of one resource type.
+    Variant: Identifies a live value, apart from the names of its stack and resource.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import StackId
+from driftwarden.notifications.causes import Update
+
+_ONGOING_CHANGES: Final = ("new", "changed", "raised", "open")
+"""The values of `Update.change` for a finding or problem that has not ended."""
+
+
+def sort_by_cause(updates: Iterable[Update]) -> list[list[Update]]:
+    """Return the updates of each cause. The most important cause and its best examples come first."""
+    groups = group_by(updates, lambda update: update.cause)
+    return sorted(map(_sort_examples_first, groups.values()), key=_rank_cause)
+
+
+def list_stacks(updates: Iterable[Update]) -> list[StackId]:
+    """List the stacks of some updates, each once."""
+    return list(dict.fromkeys(update.stack for update in updates if update.stack))
+
+
+def _rank_cause(group: Sequence[Update]) -> tuple[object, ...]:
+    """Sort by severity. Then news precede reminders, and a cause in many stacks precedes one in few."""
+    first = group[0]
+    stack_count = len(list_stacks(group))
+    is_ongoing = first.change in _ONGOING_CHANGES
+    is_new = first.change == "new"
+    return first.cause.rank, _is_reminder(first), -stack_count, not is_ongoing, not is_new
+
+
+def _sort_examples_first(group: Sequence[Update]) -> list[Update]:
+    """Start with one update for each value, then one for each stack, then the rest. Reminders come last."""
+    by_value = _group_rarest_value_first(group)
+    value_examples = [same_value[0] for same_value in by_value]
+    stack_examples = [update for same_value in by_value for update in _list_first_of_each_stack(same_value)]
+    # An update that is in several of these lists keeps its first position.
+    distinct = dict.fromkeys([*value_examples, *stack_examples, *group])
+    return sorted(distinct, key=_is_reminder)
+
+
+def _group_rarest_value_first(updates: Sequence[Update]) -> list[list[Update]]:
+    """Group by live value, so that one edit cannot hide among many that look alike.
+
+    Values that name a rare set of other AWS accounts come first, and then those with the fewest updates.
+    """
+    counts = Counter(update.other_accounts for update in updates)
+    by_value = group_by(updates, lambda update: (update.variant, update.other_accounts))
+    return sorted(by_value.values(), key=lambda same: (counts[same[0].other_accounts], len(same)))
+
+
+def _list_first_of_each_stack(updates: Sequence[Update]) -> list[Update]:
+    by_stack = group_by(updates, lambda update: update.stack)
+    return [same_stack[0] for same_stack in by_stack.values()]
+
+
+def _is_reminder(update: Update) -> bool:
+    """Return whether nothing changed since the update's last alert."""
+    return update.change == "open"
