@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.types.support import list_unread_properties
-from driftwarden.remediation.write.writes import find_unwritable_reason
+from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.registry import find_parent_type, find_recreation, list_types
 from driftwarden.resources.spec.types import ResourceType
 

@@ -8,14 +8,14 @@ from collections.abc import Iterator, Mapping
 from botocore.model import Shape, StructureShape
 
 from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.remediation.write.update import list_write_operations
-from driftwarden.remediation.write.writes import (
+from driftwarden.remediation.write.declarations import (
     get_removed_paths,
     get_tag_fields,
     get_written_properties,
     has_value_placeholder,
     map_request_fields,
 )
+from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action

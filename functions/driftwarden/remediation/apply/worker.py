@@ -1,12 +1,9 @@
 """Revert one resource: read it again, check it against the plan, update it, and verify the result.
 
-A job has a step (the changes that restore expected values), removals of undeclared values, or both. A plan
-has only redacted values, so both are planned again from the new read, and must equal the approved ones.
+The CLI and the gate both revert through this module. All its paths are redacted, as the plan prints them.
 
 Terms:
-    desired: The properties after the revert. Its `drifted` names those that need a write.
     child: Something added to the resource that is deleted with a request of its own.
-    dependent: A field that must change together with a reverted one.
     put-back: A change that restores something missing, such as a deleted policy.
     blocked: A removal is not sent, because the put-back of what it may replace has failed.
     withheld: A value is not sent, because a running deploy may declare it, or it has a mask or reference.
@@ -15,57 +12,49 @@ Terms:
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import (
     DriftwardenError,
     StateError,
     log_internal_error,
 )
-from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     OtherStacks,
     Outcome,
-    Path,
     Properties,
     ResourceState,
 )
 from driftwarden.remediation.apply.evidence import check_reverted
-from driftwarden.remediation.apply.sending import ConvergenceWaiter, send_update
-from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.apply.notes import add_blocked, add_follow_ups, add_withheld, find_withheld
+from driftwarden.remediation.apply.replanning import (
+    PlanNotApplicable,
+    Replanner,
+)
+from driftwarden.remediation.apply.writer import ResourceWriter
 from driftwarden.remediation.model.jobs import (
     STATE_CHANGED_REASON,
     RevertJob,
     RevertResult,
 )
 from driftwarden.remediation.model.plan import (
-    RefusalKind,
+    PlanItem,
     RevertStatus,
 )
-from driftwarden.remediation.plan.child_removal import ChildRemover, RemovalClientFactory, select_removals
-from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.child_removal import ChildRemover, RemovalClientFactory
 from driftwarden.remediation.plan.policy_copies import select_copies
 from driftwarden.remediation.plan.recreation import prepare_recreation
-from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
-from driftwarden.remediation.safeguards.rules import SafeguardFinder
-from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
-from driftwarden.remediation.write.dependents import CompleteUpdate, add_dependents
-from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import AccessCheck
-from driftwarden.remediation.write.scope import find_plan_mismatch
-from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
-from driftwarden.secrets.resolve_baseline import unwrap_secrets
 from driftwarden.state import StackLock
 
 log = logging.getLogger(__name__)
@@ -87,16 +76,15 @@ class RevertWorker:
     pause: Callable[[float], None]
     before_write: Callable[[str], None]
     state_changed: bool
+    """Whether the stack's state was written since the plan was made."""
     refresh_other_stacks: Callable[[], OtherStacks]
     put_backs: PutBackTracker
     check_access: AccessCheck | None = None
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
-        return self._track_put_backs(self._try_revert(job))
-
-    def _track_put_backs(self, result: RevertResult) -> RevertResult:
-        self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
+        result = self._try_revert(job)
+        self._record_put_backs(result)  # The removals of later jobs may depend on this one.
         return result
 
     def _try_revert(self, job: RevertJob) -> RevertResult:
@@ -135,80 +123,63 @@ class RevertWorker:
             return _build_unread_result(job, scanned)
 
         # An item that is no longer a finding must really have its planned value.
-        reported = {finding.path for finding in scanned.findings if not finding.suppression}
-        unreported = (item for item in job.items if item.path_segments not in reported)
-        answer = check_reverted(unreported, scanned)
+        answer = check_reverted(_list_items_without_finding(job, scanned), scanned)
         if answer.is_no:
             return job.build_result(RevertStatus.CHANGED, answer.reason)
         if not answer.is_yes:
             return job.build_result(RevertStatus.FAILED, answer.reason)
 
-        withheld = _find_withheld(job, scanned)
-        blocked = self.put_backs.find_blocked(job.logical_id)
-        selected = job.paths
-        job = replace(job, paths=selected.difference(withheld, blocked))
-        if job.paths:
-            result = self._apply(job, scanned)
+        return self._revert_sendable_items(job, scanned)
+
+    def _revert_sendable_items(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+        """Revert the items that are neither withheld nor blocked, and explain the others in the result."""
+        withheld = find_withheld(job, scanned)
+        blocked_before = self.put_backs.find_blocked(job.logical_id)
+        sendable = replace(job, paths=job.paths.difference(withheld, blocked_before))
+        if sendable.paths:
+            selected = [item for item in scanned.differences if item.printed_path in sendable.paths]
+            # A policy has a copy in each of its roles. Only those with a selected difference are written.
+            result = self._apply(sendable, select_copies(scanned, selected))
         else:
             result = job.build_result(RevertStatus.UNRESOLVABLE)
 
-        if result.status.is_applied:
-            steps = (step for item in job.items for step in item.follow_ups)
-            result = replace(result, follow_ups=tuple(sorted(set(steps))))
-        result = self._add_blocked(result, scanned, selected - job.paths)
-        return _add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
-
-    def _add_blocked(
-        self, result: RevertResult, scanned: ResourceScanResult, skipped: frozenset[Path]
-    ) -> RevertResult:
-        """Add the removals that were not sent, because their put-back failed."""
-        reasons = self.put_backs.find_blocked(result.logical_id)
-        remaining = result.remaining
-        blocked = [finding for finding in scanned.findings if finding.path in reasons]
-        unsent = [finding for finding in blocked if finding.path in skipped or finding.kind is Kind.ADDITION]
-        for finding in (*remaining, *unsent):
-            if finding.path in reasons:
-                result = result.add_note(RevertStatus.FAILED, reasons[finding.path])
-        return replace(result, remaining=(*remaining, *unsent))
+        result = add_follow_ups(result, sendable)
+        # The update itself may have failed to put something back, which blocks more removals.
+        blocked_after = self.put_backs.find_blocked(job.logical_id)
+        result = add_blocked(result, scanned, blocked_after, skipped=job.paths - sendable.paths)
+        return add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
 
     def _apply(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
-        """Send one update with the changes and the removed values, and then delete the added children.
+        """Send one update with the changes and the removed values, and then delete the added children."""
+        try:
+            work = Replanner(job, scanned, self.scanner, self.settings, self.check_access).plan()
+        except PlanNotApplicable as error:
+            return job.build_result(error.status, error.reason)
 
-        Nothing is sent unless the update equals the selected plan entries. A helper that returns a
-        `RevertResult` in place of the desired values ends the job. The CLI and the gate both end here.
-        """
-        selected = [item for item in scanned.differences if item.printed_path in job.paths]
-        # A policy has a copy in each of its roles. Only those with a selected difference are written.
-        scanned = select_copies(scanned, selected)
-        desired = self._resolve_step(job, scanned)
-        if isinstance(desired, RevertResult):
-            return desired
+        if work.update is None:
+            return self._finish_without_update(job, scanned, work.children)
 
-        # The update may touch only the approved paths, which are `changed` and `removed`.
-        changed: frozenset[Path] = frozenset()
-        if job.step and desired.drifted:
-            changed = job.paths & {change.path_segments for change in job.step.changes}
-        desired, removed = self._apply_removals(job, scanned, desired)
-        if isinstance(desired, RevertResult):
-            return desired
-
-        children = select_removals(job, scanned)
-        if not desired.drifted:
-            return self._finish_without_update(job, scanned, children)
-
-        complete = add_dependents(job.resource_type, desired, scanned.live or {})
-        mismatch = find_plan_mismatch(scanned, desired.values, changed | removed)
-        mismatch = mismatch or complete.find_plan_mismatch(job.items)
-        if mismatch:
-            return job.build_result(
-                RevertStatus.FAILED, f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
-            )
-
-        # A put-back in this update can fail, so check again which children may be removed.
-        result = self._track_put_backs(self._write(job, scanned, complete, removed))
+        written = self._create_writer().write(job, scanned, work.update, work.removed_paths)
+        # Record now, because a put-back that failed in this update blocks the removal of children.
+        self._record_put_backs(written)
         blocked = self.put_backs.find_blocked(job.logical_id)
-        children = [child for child in children if child.difference.printed_path not in blocked]
-        return self._remove_children(scanned, children, result)
+        removable = [child for child in work.children if child.difference.printed_path not in blocked]
+        return self._remove_children(scanned, removable, written)
+
+    def _record_put_backs(self, result: RevertResult) -> None:
+        self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
+
+    def _create_writer(self) -> ResourceWriter:
+        return ResourceWriter(
+            scanner=self.scanner,
+            clients=self.clients,
+            get_write_clients=self.get_write_clients,
+            timeouts=self.timeouts,
+            pause=self.pause,
+            check_stack=self.check_stack,
+            before_write=self.before_write,
+            put_backs=self.put_backs,
+        )
 
     def _finish_without_update(
         self, job: RevertJob, scanned: ResourceScanResult, children: list[Addition]
@@ -239,117 +210,6 @@ class RevertWorker:
         )
         return remover.remove_all(children, result)
 
-    def _resolve_step(self, job: RevertJob, scanned: ResourceScanResult) -> DesiredProperties | RevertResult:
-        """Return the desired values for the selected paths, or a result if the step no longer applies."""
-        unchanged = DesiredProperties(values=dict(scanned.live or {}))
-        if job.step is None:
-            return unchanged
-        planned, refusals = plan_resource(scanned, self.scanner, self.settings, None, self.check_access)
-        if planned and not planned.step.matches(job.step):
-            return job.build_result(
-                RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
-            )
-        # The whole step is as approved. If only a part of it is selected, plan that part alone.
-        if planned and any(change.path_segments not in job.paths for change in job.step.changes):
-            planned, refusals = plan_resource(
-                scanned, self.scanner, self.settings, job.paths, self.check_access
-            )
-        if planned:
-            return planned.desired
-        if refusal := job.step.find_refusal(refusals):
-            return job.build_result(_STATUS_BY_REFUSAL[refusal.kind], refusal.reason)
-        return unchanged
-
-    def _apply_removals(
-        self, job: RevertJob, scanned: ResourceScanResult, desired: DesiredProperties
-    ) -> tuple[DesiredProperties | RevertResult, frozenset[Path]]:
-        """Return `desired` without the approved undeclared values, and their paths."""
-        if job.removal is None:
-            return desired, frozenset()
-        names = (item.path_segments[0] for item in job.removal.removable)
-        if scanned.children and any(name in scanned.children.failures for name in names):
-            return job.build_result(RevertStatus.FAILED, scanned.resource.reason), frozenset()
-        planned, _ = plan_resource(scanned, self.scanner, self.settings, None, self.check_access)
-        step = None
-        if planned:
-            step = planned.step
-        resolved = plan_removal(scanned, self.scanner, self.settings.only, step, self.check_access)
-        if resolved is None:
-            return desired, frozenset()
-        if not resolved.removal.matches(job.removal):
-            reason = "its undeclared values changed since planning; make a new plan"
-            return job.build_result(RevertStatus.CHANGED, reason), frozenset()
-        paths = [path for path in resolved.edits if path in job.paths]
-        return resolved.apply(desired, paths), frozenset(paths)
-
-    def _write(
-        self,
-        job: RevertJob,
-        scanned: ResourceScanResult,
-        complete: CompleteUpdate,
-        removed: frozenset[Path],
-    ) -> RevertResult:
-        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
-            return job.build_result(RevertStatus.FAILED, "it could not be read")
-        desired = complete.desired
-        target = replace(scanned.record, properties={**scanned.record.properties, **desired.values})
-        clients = self.clients
-        if self.get_write_clients:
-            clients = self.get_write_clients(target, scanned.live)
-        update = UpdateContext(
-            scanned.read_context,
-            clients=clients,
-            desired=unwrap_secrets(desired.values),
-            live=scanned.live,
-            drifted=desired.drifted,
-            omitted=complete.omitted,
-            independent=self._list_independent(job, scanned),
-            timeouts=self.timeouts,
-            pause=self.pause,
-            check_stack=self.check_stack,
-        )
-
-        self.before_write(job.logical_id)
-        sent = send_update(job, update, scanned.resolved_baseline)
-        if sent.status is RevertStatus.UPDATE_NOT_SUPPORTED:
-            return sent
-
-        verifier = WriteVerifier(
-            record=scanned.record,
-            baseline=scanned.resolved_baseline,
-            context=self.scanner.context,
-            before=scanned.live,
-            desired=complete.expected,
-            sent=update.drifted,
-            dependents=complete.dependents,
-            drifted=frozenset(item.path for item in scanned.differences),
-            removed=frozenset(item.path for item in scanned.differences if item.printed_path in removed),
-            from_snapshot=tuple(
-                item
-                for item in scanned.differences
-                if item.printed_path in job.paths and is_from_snapshot(scanned, item)
-            ),
-        )
-        waiter = ConvergenceWaiter(self.scanner, self.timeouts.verify_delays, self.pause)
-        result = waiter.wait(job, verifier, sent, scanned.read_context.skipped_targets)
-        return _add_withheld(result, update.withheld)
-
-    def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
-        """Return the lists that are safe to write even after another write has failed.
-
-        They only lose elements which replace nothing and protect nothing.
-        """
-        safeguards = SafeguardFinder(scanned, self.scanner)
-        selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
-        names = {str(item.path[0]) for item in selected}
-        for item in selected:
-            is_element = item.parent is not None
-            # Only removals have an entry. An empty one waits for no put-back.
-            replaces_nothing = self.put_backs.dependencies.get((job.logical_id, item.printed_path)) == []
-            if not is_element or not replaces_nothing or safeguards.find(item):
-                names.discard(str(item.path[0]))
-        return frozenset(names)
-
     def _redact(self, result: RevertResult) -> RevertResult:
         """Redact again, because a concurrent worker may have learned another secret."""
         redactor = self.scanner.resolver.redactor
@@ -362,17 +222,6 @@ class RevertWorker:
         return replace(result, reason=redactor.redact_text(result.reason), remaining=tuple(remaining))
 
 
-_STATUS_BY_REFUSAL: Final = {
-    RefusalKind.DELETED: RevertStatus.CHANGED,
-    RefusalKind.NOT_COMPARED: RevertStatus.FAILED,
-    RefusalKind.UPDATE_NOT_SUPPORTED: RevertStatus.UPDATE_NOT_SUPPORTED,
-    RefusalKind.UNRESOLVABLE: RevertStatus.UNRESOLVABLE,
-    RefusalKind.REFUSED: RevertStatus.CHANGED,
-    RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
-}
-"""The status of a planned step that is refused at execution time."""
-
-
 def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
     if scanned.resource.outcome is Outcome.DELETED:
         reason = "the resource was deleted; a new plan shows how to recreate it"
@@ -380,18 +229,6 @@ def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertR
     return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "it could not be read")
 
 
-def _find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[Path, str]:
-    """Return a reason for each selected item that a running deploy may declare."""
-    return {
-        item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deploy may "
-        f"declare it; retry afterwards. {item.is_foreign.reason}"
-        for item in scanned.differences
-        if item.is_foreign.awaits_deployment and item.printed_path in job.paths
-    }
-
-
-def _add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertResult:
-    """Add the reasons for properties that were not sent to a result."""
-    if not withheld:
-        return result
-    return result.add_note(RevertStatus.UNRESOLVABLE, "; ".join(dict.fromkeys(withheld.values())))
+def _list_items_without_finding(job: RevertJob, scanned: ResourceScanResult) -> list[PlanItem]:
+    reported = {finding.path for finding in scanned.findings if not finding.suppression}
+    return [item for item in job.items if item.path_segments not in reported]

@@ -42,12 +42,9 @@ from driftwarden.remediation.model.plan import (
 from driftwarden.remediation.plan.details import list_details
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.imported import find_import_refusal
-from driftwarden.remediation.safeguards.rules import (
-    Safeguard,
-    SafeguardFinder,
-    loses_masked_value,
-    restores_masked_value,
-)
+from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
+from driftwarden.remediation.safeguards.model import Safeguard
+from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.safeguards.target_values import has_replacement
 from driftwarden.remediation.write.dependents import Dependent

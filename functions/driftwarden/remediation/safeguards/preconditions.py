@@ -20,10 +20,10 @@ from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts
+from driftwarden.remediation.write.declarations import find_unwritable_reason, get_written_properties
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import list_write_operations
-from driftwarden.remediation.write.writes import find_unwritable_reason, get_written_properties
 from driftwarden.resources.registry import get_declared_properties, select_reader, select_writer
 from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.responses import get_path

@@ -19,7 +19,7 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.apply import sending, worker
+from driftwarden.remediation.apply import replanning, sending
 from driftwarden.remediation.model.plan import PlanContent, PlanItem
 from driftwarden.remediation.write import merge
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
@@ -231,6 +231,6 @@ def test_check_fails_without_the_scope_limit(
     sandbox: Sandbox, cloud: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(merge, "limit_to_paths", lambda _type, _live, merged, *_: merged)
-    monkeypatch.setattr(worker, "find_plan_mismatch", lambda *_: "")
+    monkeypatch.setattr(replanning, "find_plan_mismatch", lambda *_: "")
     with pytest.raises(AssertionError, match="wrote unselected values"):
         check_random_revert(sandbox, cloud, "AWS::Lambda::Function", ["Environment"])

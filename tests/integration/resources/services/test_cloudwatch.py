@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import RevertStatus
-from driftwarden.remediation.write.writes import get_written_properties
+from driftwarden.remediation.write.declarations import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.write.writes import find_unwritable_reason
+from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.services.codebuild import PROJECT
 from driftwarden.resources.spec.warnings import RevertWarning
 from tests.support.reverts.requests import Requests, capture_writes, get_request_field, make_resource_state

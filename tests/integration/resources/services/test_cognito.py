@@ -9,7 +9,7 @@ import pytest
 from moto.backends import get_backend
 
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.remediation.write.writes import get_written_properties
+from driftwarden.remediation.write.declarations import get_written_properties
 from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model

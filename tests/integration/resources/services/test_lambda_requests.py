@@ -8,7 +8,8 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.write.writes import apply_update, find_unwritable_reason
+from driftwarden.remediation.write.declarations import find_unwritable_reason
+from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from tests.support.reverts.requests import (
     Requests,

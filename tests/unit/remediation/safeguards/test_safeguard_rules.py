@@ -14,12 +14,9 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, SecretText, SeverityLevel
-from driftwarden.remediation.safeguards.rules import (
-    Safeguard,
-    SafeguardFinder,
-    loses_masked_value,
-    restores_masked_value,
-)
+from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
+from driftwarden.remediation.safeguards.model import Safeguard
+from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -374,7 +371,7 @@ def test_added_child(name: str, statement: Any, missing: list[str], removal: Any
     collection.name = name
     children = Mock(additions={added.path: Mock(collection=collection)})
     live = {"Policies": [{"PolicyDocument": build_policy(statement)}]}
-    with patch("driftwarden.remediation.safeguards.rules.ChildMatcher") as matcher:
+    with patch("driftwarden.remediation.safeguards.live_values.ChildMatcher") as matcher:
         matcher.return_value.find_missing.return_value = missing
         assert list_reasons(make_record("IAM::Group", {}), added, children=children, live=live) == reasons
 
@@ -406,7 +403,7 @@ def test_replacement_of_a_deleted_target(difference: Difference, refused: Differ
 def test_custom_resource_is_never_taken_for_deleted(owner_type: str, reasons: list[str]) -> None:
     added = replace(ADDED_POLICY, parent=Difference(path=("Policies",)))
     with patch(
-        "driftwarden.remediation.safeguards.rules.list_owning_siblings",
+        "driftwarden.remediation.safeguards.live_values.list_owning_siblings",
         return_value=[Mock(resource_type=owner_type)],
     ):
         assert list_reasons(make_record("IAM::Role", {}), added, Mock(is_deleted=lambda _: True)) == reasons

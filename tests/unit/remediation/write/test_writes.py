@@ -10,7 +10,7 @@ from botocore.exceptions import ConnectionClosedError, ParamValidationError
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
-from driftwarden.remediation.write.writes import find_unwritable_reason
+from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write

@@ -1,0 +1,162 @@
+"""Plan an approved job again from a new read, to get the values to send.
+
+A stored plan has only redacted values, so it cannot be sent. A job has a step (the changes that restore
+expected values), a removal of undeclared values, or both. Each must come out as it was approved.
+
+The `drifted` of the desired properties names those that need a write.
+All paths here are printed paths: the redacted paths by which findings and plans name a value.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.model import (
+    Path,
+)
+from driftwarden.remediation.model.jobs import (
+    RevertJob,
+)
+from driftwarden.remediation.model.plan import (
+    RefusalKind,
+    RevertStatus,
+)
+from driftwarden.remediation.plan.child_removal import select_removals
+from driftwarden.remediation.plan.planner import plan_resource
+from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
+from driftwarden.remediation.plan.step import ResourcePlan
+from driftwarden.remediation.write.dependents import CompleteUpdate, add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import AccessCheck
+from driftwarden.remediation.write.scope import find_plan_mismatch
+from driftwarden.scan.resource.additions import Addition
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.settings import ScanSettings
+
+_STATUS_BY_REFUSAL: Final = {
+    RefusalKind.DELETED: RevertStatus.CHANGED,
+    RefusalKind.NOT_COMPARED: RevertStatus.FAILED,
+    RefusalKind.UPDATE_NOT_SUPPORTED: RevertStatus.UPDATE_NOT_SUPPORTED,
+    RefusalKind.UNRESOLVABLE: RevertStatus.UNRESOLVABLE,
+    RefusalKind.REFUSED: RevertStatus.CHANGED,
+    RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
+}
+"""The status of a planned step that is refused at execution time."""
+
+
+class PlanNotApplicable(Exception):
+    """The approved plan cannot be applied to the resource as it is now. Nothing was sent."""
+
+    def __init__(self, status: RevertStatus, reason: str) -> None:
+        super().__init__(reason)
+        self.status = status
+        self.reason = reason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApprovedWork:
+    """What to send for one job. It has unredacted values, so it is never stored.
+
+    Attributes:
+        update: The properties to write, or None if no property needs a write.
+        removed_paths: The printed paths of the undeclared values that the update removes.
+        children: The added children to delete, in order.
+    """
+
+    update: CompleteUpdate | None = field(repr=False)
+    removed_paths: frozenset[Path]
+    children: list[Addition] = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Replanner:
+    """Plans an approved `job` again from `scanned`, which is a new read of its resource."""
+
+    job: RevertJob
+    scanned: ResourceScanResult
+    scanner: ResourceScanner
+    settings: ScanSettings
+    check_access: AccessCheck | None
+
+    def plan(self) -> ApprovedWork:
+        """Return what to send. Raises PlanNotApplicable unless it equals the selected plan entries."""
+        job = self.job
+        restored = self._plan_step()
+        restored_paths: frozenset[Path] = frozenset()
+        if job.step and restored.drifted:
+            restored_paths = job.paths & {change.path_segments for change in job.step.changes}
+
+        if removal := self._plan_removal():
+            removed_paths = [path for path in removal.edits if path in job.paths]
+            desired = removal.apply(restored, removed_paths)
+        else:
+            removed_paths = []
+            desired = restored
+
+        children = select_removals(job, self.scanned)
+        update = None
+        if desired.drifted:
+            update = self._build_update(desired, restored_paths.union(removed_paths))
+        return ApprovedWork(update=update, removed_paths=frozenset(removed_paths), children=children)
+
+    def _plan_step(self) -> DesiredProperties:
+        """Return the live properties with the selected changes of the step that are still needed."""
+        approved = self.job.step
+        unchanged = DesiredProperties(values=dict(self.scanned.live or {}))
+        if approved is None:
+            return unchanged
+
+        planned, refusals = self._plan_all_changes()
+        if planned and not planned.step.matches(approved):
+            raise PlanNotApplicable(
+                RevertStatus.CHANGED, "the resource changed since planning; make a new plan"
+            )
+        # The whole step is as approved. If only a part of it is selected, plan that part alone.
+        if planned and any(change.path_segments not in self.job.paths for change in approved.changes):
+            planned, refusals = self._plan_selected_changes()
+
+        if planned:
+            return planned.desired
+        if refusal := approved.find_refusal(refusals):
+            raise PlanNotApplicable(_STATUS_BY_REFUSAL[refusal.kind], refusal.reason)
+        return unchanged
+
+    def _plan_removal(self) -> ResolvedRemoval | None:
+        """Return the removal, or None if the job has none or nothing is left to remove."""
+        approved = self.job.removal
+        if approved is None:
+            return None
+        children = self.scanned.children
+        names = (item.path_segments[0] for item in approved.removable)
+        if children and any(name in children.failures for name in names):
+            # The children could not be listed, which must not be taken for "already removed".
+            raise PlanNotApplicable(RevertStatus.FAILED, self.scanned.resource.reason)
+
+        # A removal omits what the whole step already shows, so it needs that step even if it is not selected.
+        planned, _ = self._plan_all_changes()
+        step = None
+        if planned:
+            step = planned.step
+        resolved = plan_removal(self.scanned, self.scanner, self.settings.only, step, self.check_access)
+        if resolved and not resolved.removal.matches(approved):
+            reason = "its undeclared values changed since planning; make a new plan"
+            raise PlanNotApplicable(RevertStatus.CHANGED, reason)
+        return resolved
+
+    def _build_update(self, desired: DesiredProperties, approved_paths: frozenset[Path]) -> CompleteUpdate:
+        """Add the properties that must change along with `desired`, and check both against the plan."""
+        update = add_dependents(self.job.resource_type, desired, self.scanned.live or {})
+        path_mismatch = find_plan_mismatch(self.scanned, desired.values, approved_paths)
+        if mismatch := path_mismatch or update.find_plan_mismatch(self.job.items):
+            reason = f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
+            raise PlanNotApplicable(RevertStatus.FAILED, reason)
+        return update
+
+    def _plan_all_changes(self) -> ResourcePlan:
+        return plan_resource(self.scanned, self.scanner, self.settings, None, self.check_access)
+
+    def _plan_selected_changes(self) -> ResourcePlan:
+        return plan_resource(self.scanned, self.scanner, self.settings, self.job.paths, self.check_access)

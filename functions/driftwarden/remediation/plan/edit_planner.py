@@ -1,0 +1,234 @@
+"""Plan the edits that remove undeclared values, such as an added tag, from a resource's properties.
+
+Each edit is tried in a dry run. The resulting `RemovalMethod` says `how` the value is removed, or why it
+`cannot` be.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.context import ComparisonContext
+from driftwarden.compare.elements import get_property, has_elements
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.severity.values import parse_number
+from driftwarden.core.advice import RESTORE_BY_HAND
+from driftwarden.core.difference import Difference
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.keyed_lists import get_element_name, index_entries
+from driftwarden.core.model import ABSENT, Path, ResourceState
+from driftwarden.remediation.model.plan import (
+    RefusalKind,
+    RemovalMethod,
+)
+from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
+from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.snapshot_values import is_initial
+from driftwarden.remediation.write.dependents import Dependent, add_dependents
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import Blocker, DryRun, DryRunner
+from driftwarden.remediation.write.update import is_unset
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.mask import get_nested_value
+
+_SERVICE_SID_PREFIXES: Final = ("AWSLogDelivery", "AWSCloudTrail", "AWSConfigBucket", "AWSConsole-")
+"""Sid prefixes of the statements that log delivery, CloudTrail, Config and the console add to policies.
+
+Source: the CloudWatch Logs, CloudTrail and Config user guides.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class _Trial:
+    """The live properties with some edits applied, and the dry run that writes them."""
+
+    desired: DesiredProperties
+    run: DryRun
+
+    def refuse(self, reason: str) -> _Trial:
+        return replace(self, run=DryRun(blocker=Blocker(RefusalKind.REFUSED, reason)))
+
+
+class EditPlanner:
+    """Plans and collects the edits that remove undeclared values from one resource's properties.
+
+    Attributes:
+        edits: By printed path, each edit that a `plan_` method has tried, even if it was refused.
+        dependents: By printed path, the other properties that must change along with an edit.
+    """
+
+    def __init__(
+        self,
+        result: ResourceScanResult,
+        baseline: ResolvedBaseline,
+        context: ComparisonContext,
+        runner: DryRunner,
+    ) -> None:
+        self.record = result.record
+        self.live = result.live or {}
+        self.baseline = baseline
+        self.context = context
+        self.runner = runner
+        self.edits: dict[Path, RemovalEdit | ValueEdit] = {}
+        self.dependents: dict[Path, Sequence[Dependent]] = {}
+
+    def plan_replacement(self, target: Difference) -> RemovalMethod:
+        """Add an edit that overwrites a value with its earlier or initial one, `target.expected`."""
+        edit = ValueEdit(self.record.resource_type, target.path, target.expected)
+        trial = self._simulate(edit)
+        if reason := self._find_held_data(target, trial.desired):
+            trial = trial.refuse(reason)
+        how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
+        return self._register(target, edit, trial, how)
+
+    def plan_unset(self, difference: Difference) -> RemovalMethod:
+        """Add an edit that takes a value out of its property, or else writes its default."""
+        change = _wrap_element(difference, self.record.resource_type)
+        prop = get_property(self.record.resource_type, change.path)
+        removed = change.live
+        if is_tag_property(prop.name):
+            removed = _drop_service_tags(change.live, self.record)
+        edit = RemovalEdit(change.path, removed)
+        # A key-value attribute cannot be unset, so it gets its default.
+        if prop.declared_kind is ComparisonKind.ATTRIBUTES:
+            initial = index_entries(prop.get_default(resource=self.live))
+            edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
+            if not edit.defaults:
+                return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
+
+        # If AWS cannot unset the value, try to write its default instead.
+        trial = self._simulate(edit)
+        default = prop.get_default(self._get_live_parent(change.path))
+        if trial.run.blocker and default is not ABSENT:
+            fallback = RemovalEdit(change.path, removed, default)
+            fallback_trial = self._simulate(fallback)
+            if not fallback_trial.run.blocker:
+                edit = fallback
+                trial = fallback_trial
+
+        if reason := self._find_refusal_reason(prop, change, removed, trial.desired):
+            trial = trial.refuse(reason)
+        return self._register(change, edit, trial, _describe_edit(edit, trial.run))
+
+    def find_conflicts(self, paths: Sequence[Path]) -> dict[Path, RemovalMethod]:
+        """Return refusals for the edits at `paths`, last first, until the rest can be applied together.
+
+        For example, each of two egress rules can be removed, but not both.
+        """
+        refused = {}
+        remaining = list(paths)
+        while len(remaining) > 1:
+            blocker = self._simulate(*(self.edits[path] for path in remaining)).run.blocker
+            if not blocker:
+                break
+            last = remaining.pop()
+            refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker.reason}")
+        return refused
+
+    def _register(
+        self, change: Difference, edit: RemovalEdit | ValueEdit, trial: _Trial, how: str
+    ) -> RemovalMethod:
+        """Store an edit and its dependent changes, and return the redacted method or refusal."""
+        prop = get_property(self.record.resource_type, change.path)
+        self.edits[change.printed_path] = edit
+        redact = self.baseline.redactor.redact_text
+        if trial.run.blocker:
+            return RemovalMethod(cannot=redact(trial.run.blocker.reason))
+
+        complete = add_dependents(self.record.resource_type, trial.desired, self.live)
+        self.dependents[change.printed_path] = complete.dependents
+        warnings = tuple(map(redact, (*self._iter_warnings(prop, complete.desired), *trial.run.warnings)))
+        return RemovalMethod(how=redact(how), warnings=warnings)
+
+    def _simulate(self, *edits: RemovalEdit | ValueEdit) -> _Trial:
+        desired = apply_edits(DesiredProperties(values=dict(self.live)), edits)
+        blockers = find_blockers(self.record, desired, self.live, self.context)
+        if blocked := desired.drifted & blockers.keys():
+            return _Trial(desired, DryRun(blocker=blockers[min(blocked)]))
+        return _Trial(desired, self.runner.run(desired))
+
+    def _find_refusal_reason(
+        self, prop: PropertyContext, change: Difference, removed: Any, desired: DesiredProperties
+    ) -> str:
+        if reason := self._find_held_data(change, desired):
+            return reason
+        if is_unset(removed):
+            return "AWS services wrote these tags"
+        if isinstance(change.expected, list) and change.expected:
+            return "it is nested in a list element that the template declares; remove it by hand"
+        if is_policy(try_parse_json(change.live)) and _is_service_policy(try_parse_json(change.live)):
+            return "an AWS service wrote this policy"
+        if prop.create_only:
+            return f"{format_path(change.printed_path)} can only be set when the resource is created"
+        return ""
+
+    def _find_held_data(self, change: Difference, desired: DesiredProperties) -> str:
+        """Refuse to delete a store of data, such as an index.
+
+        A number, such as a retention period, is not refused here. It must be selected by its path instead.
+        """
+        lost = list_data_losses(self.record, desired, self.live)
+        if lost and parse_number(change.live) is None:
+            return f"it holds data: {lost[0]}"
+        return ""
+
+    def _iter_warnings(self, prop: PropertyContext, desired: DesiredProperties) -> Iterator[str]:
+        warnings = list_warnings(self.record, desired, self.live)
+        yield from warnings
+        if not warnings and not is_tag_property(prop.name):
+            yield "anything that depends on this undeclared value may stop working"
+
+    def _get_live_parent(self, path: Path) -> Mapping[str, Any]:
+        """Return the live object that contains `path`, or {} if the parent is a list."""
+        parent = get_nested_value(self.live, path[:-1])
+        if isinstance(parent, Mapping):
+            return parent
+        return {}
+
+
+def _describe_edit(edit: RemovalEdit, run: DryRun) -> str:
+    if edit.defaults or edit.replacement is not ABSENT:
+        return f"set to the documented default, {to_json_value(edit.defaults or edit.replacement)!r}"
+    return " and ".join(run.operations).replace("UpdateResource", "a Cloud Control update")
+
+
+def _drop_service_tags(tags: Any, record: ResourceState) -> Any:
+    if isinstance(tags, Mapping):
+        return {key: value for key, value in tags.items() if not is_aws_managed_tag(key, record)}
+    if isinstance(tags, list):
+        return [tag for tag in tags if not is_aws_managed_tag(get_element_name(tag) or "", record)]
+    return tags
+
+
+def _wrap_element(difference: Difference, resource_type: str) -> Difference:
+    """Express an element's difference as that of a collection that contains only this element."""
+    if difference.parent is None or not has_elements(get_property(resource_type, difference.path[:-1])):
+        return difference
+
+    expected = []
+    if difference.expected is not ABSENT:
+        expected.append(difference.expected)
+    live: Any = [difference.live]
+    if isinstance(difference.parent.live, Mapping):
+        live = {difference.path[-1]: difference.live}
+    return replace(difference, path=difference.parent.path, expected=expected, live=live)
+
+
+def _is_service_policy(policy: Any) -> bool:
+    if not isinstance(policy, Mapping):
+        return False
+    statements = policy.get("Statement")
+    if not isinstance(statements, list):
+        statements = [statements]
+    return all(
+        isinstance(statement, Mapping) and str(statement.get("Sid", "")).startswith(_SERVICE_SID_PREFIXES)
+        for statement in statements
+    )

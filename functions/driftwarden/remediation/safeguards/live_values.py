@@ -1,0 +1,162 @@
+"""Find the reasons not to take away a live value in a revert of a whole stack or resource.
+
+The value may deny access, belong to another stack or tool, replace a missing resource, or carry traffic.
+For example, a policy that was attached to a role by hand may stand in for a declared one that was deleted.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.elements import get_property, replace_element
+from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
+from driftwarden.remediation.safeguards.model import Safeguard
+from driftwarden.remediation.safeguards.patterns import (
+    list_denials,
+    loses_blocking_field,
+    loses_deny_statement,
+    loses_tool_marker,
+)
+from driftwarden.resources.registry import get_declared_properties
+from driftwarden.resources.skipped import is_skipped
+from driftwarden.resources.spec.children import ChildCollection
+from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+
+_CUSTOMER_POLICY: Final = re.compile(r"arn:[^:]+:iam::\d{12}:policy/")
+_DENIES: Final = Safeguard(
+    "it denies access", SeverityLevel.HIGH, "access that it blocks is possible again", reopens_access=True
+)
+_REPLACES: Final = Safeguard(
+    "it may replace a declared resource that is missing",
+    SeverityLevel.HIGH,
+    "the stack may be left with neither it nor the declared resource",
+)
+_HAS_TOOL_MARKER: Final = Safeguard(
+    "it is marked as another tool's", SeverityLevel.MEDIUM, "the tool that added it may fail or add it again"
+)
+_UNKNOWN_OWNER: Final = Safeguard(
+    "ownership could not be checked", SeverityLevel.MEDIUM, "another stack may declare it and stop working"
+)
+
+
+class LiveValueChecker:
+    """Checks whether the live values of one resource may be needed."""
+
+    def __init__(
+        self, result: ResourceScanResult, scanner: ResourceScanner, deletions: DeletionChecker
+    ) -> None:
+        self._result = result
+        self._scanner = scanner
+        self._deletions = deletions
+        self._lacks_child: dict[ChildCollection, bool] = {}
+
+    def iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against losing the live value, in order of precedence. Only one is used."""
+        name = ".".join(map(str, difference.path))
+        live = difference.live
+        expected = difference.expected
+
+        if loses_deny_statement(live, expected) or loses_blocking_field(name, live, expected):
+            yield _DENIES
+        # `is_foreign` says whether another stack declares the value. If the answer waits for a running
+        # deploy, no safeguard is needed, because the revert then keeps even a selected value.
+        if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
+            yield _UNKNOWN_OWNER
+        if difference.kind is Kind.ADDITION:
+            yield from self._check_child(difference)
+        elif difference.expected is ABSENT:
+            yield from self._check_attachment(difference)
+        if difference.expected is ABSENT and self._replaces_deleted_target(difference):
+            yield _REPLACES
+        yield from self._check_declared_warning(difference)
+        if loses_tool_marker(name, live, expected):
+            yield _HAS_TOOL_MARKER
+
+    def _check_declared_warning(self, difference: Difference) -> Iterator[Safeguard]:
+        resource_type = self._result.record.resource_type
+        live = self._result.live or {}
+        name = str(difference.path[0])
+        prop = get_declared_properties(resource_type).get(name)
+        if prop and isinstance(prop.warn, RevertWarning) and prop.warn.safeguard:
+            after = replace_element(resource_type, live, difference.path, difference.expected)
+            if prop.warn.is_triggered_by(after.get(name, ABSENT), live.get(name, ABSENT)):
+                reopens_access = prop.warn.safeguard != CARRIES_TRAFFIC
+                yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
+
+    def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against deleting an added child, such as a subscription."""
+        if (children := self._result.children) is None:
+            return
+        collection = children.additions[difference.path].collection
+        context = self._scanner.context
+        if list_denials((self._result.live or {}).get("Policies")) and collection.name == "Members":
+            yield _DENIES  # A group's denials apply to its members.
+        if collection not in self._lacks_child:
+            listed = children.read.list_children(collection)
+            self._lacks_child[collection] = any(
+                ChildMatcher(collection, self._result.record, resources, context.region).find_missing(listed)
+                for resources in (context, context.other_stacks)
+            )
+        if self._lacks_child[collection]:
+            yield _REPLACES
+        if not isinstance(collection.removal, str) and not collection.removal.in_bulk:
+            reason = "it may carry traffic or cannot be recreated identically"
+            yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
+
+    def _check_attachment(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguards against removing an extra value, such as a policy attached to a role."""
+        record = self._result.record
+        live = self._result.live or {}
+        context = self._scanner.context
+        prop = get_property(record.resource_type, (difference.parent or difference).path)
+        if prop.schema_path in prop.rules.detachable and list_denials(live.get("PolicyDocument")):
+            yield _DENIES  # The resource is the policy, and the element is a principal.
+        if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
+            yield from self._check_managed_policy(difference.live)
+        # The rest applies only to lists to which other resources of the stack add elements.
+        if prop.schema_path not in prop.rules.owned_by:
+            return
+
+        # An inline policy can replace a managed one, and the reverse.
+        shared = [prop, *list_shared_lists(record)]
+        owners = (sibling for other in shared for sibling in list_owning_siblings(record, context, other))
+        if any(self._deletions.is_deleted(s.logical_id) for s in owners if not is_skipped(s.resource_type)):
+            yield _REPLACES
+
+    def _replaces_deleted_target(self, difference: Difference) -> bool:
+        """Return whether a related value is not restored, because it names a deleted resource."""
+        record = self._result.record
+        shared = {prop.name for prop in list_shared_lists(record)}
+        name = difference.path[0]
+        related = {name}
+        if name in shared or difference.kind is Kind.ADDITION:
+            related.update(shared)
+        return any(
+            self._deletions.find_refusal(record, other)
+            for other in self._result.differences
+            if other.path[0] in related and other.revertible
+        )
+
+    def _check_managed_policy(self, arn: str) -> Iterator[Safeguard]:
+        try:
+            iam = self._scanner.access.clients.retrying_client("iam")
+            version = iam.get_policy(PolicyArn=arn)["Policy"]["DefaultVersionId"]
+            document = iam.get_policy_version(PolicyArn=arn, VersionId=version)["PolicyVersion"]["Document"]
+        except (BotoCoreError, ClientError):
+            # The error names the caller, so it would differ between the planner's and the executor's plan.
+            reason = "it may deny access; iam:GetPolicy or iam:GetPolicyVersion failed"
+            yield Safeguard(reason, SeverityLevel.MEDIUM, "any denial in the policy no longer applies")
+        else:
+            if list_denials(document):
+                yield _DENIES

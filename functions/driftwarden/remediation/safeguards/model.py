@@ -1,0 +1,24 @@
+"""The safeguard, which keeps a value out of a bulk revert: one that selects a whole stack or resource."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from driftwarden.core.model import SeverityLevel
+
+
+@dataclass(frozen=True, slots=True)
+class Safeguard:
+    """A reason for caution about reverting one value.
+
+    Attributes:
+        reason: Why the value is left out of a bulk revert. If empty, the plan only warns.
+        level: The severity of the consequence.
+        consequence: What may happen if the value is reverted.
+        reopens_access: Whether the revert may allow access that is now blocked.
+    """
+
+    reason: str
+    level: SeverityLevel
+    consequence: str
+    reopens_access: bool = False

@@ -1,0 +1,82 @@
+"""Recognize values that block access, or that another tool has marked as its own.
+
+A revert replaces the `live` value at the dotted path `name` with the `expected` one. Each leaf of a value is
+matched as a field, such as `ReservedConcurrentExecutions=0`. Matches are counted, so replacing one
+permissions boundary with another loses none.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from driftwarden.compare.severity.policies import extract_statements, is_allow
+from driftwarden.core.model import ABSENT
+
+_DENIAL: Final = re.compile(
+    r"""\b(?:RuleAction=deny$ | Action\.(?:Block|Captcha|Challenge)\b | ManagedRuleGroupStatement\.Name=
+    | ReservedConcurrentExecutions=0$ | (?:PermissionsBoundary|WebACLId)=. | GeoRestriction\.Locations=.
+    | PublicAccessBlockConfiguration\.\w+=true$ | FixedResponseConfig\.StatusCode=40[13]$)
+    | ^(?:ManagedPolicyArns|Groups)\b.*(?:Quarantine|Deny)""",
+    re.VERBOSE | re.IGNORECASE,
+)
+"""Matches the `path=value` of a field that blocks access without a visible policy statement."""
+_TOOL_MARKER: Final = re.compile(
+    r"""k8s\.(?:aws|io)/ | kubernetes\.io/ | karpenter\.sh/ | heritage=external-dns | crossplane
+    | terraform | pulumi | (?-i:\bDD_) | datadog | new[-_]?relic | dynatrace | autotag_ | custodian | \bc7n
+    | FMManaged | control-?tower | quick-?setup
+    | managed[-_ ]?by | do[-_ ]?not[-_ ]?(?:delete|remove|modify|edit)""",
+    re.VERBOSE | re.IGNORECASE,
+)
+_STATEMENT_IDENTITY: Final = ("Sid", "Action", "NotAction")
+
+
+def list_denials(value: Any) -> list[Mapping[str, Any]]:
+    """Return the policy statements in a value whose effect is not `Allow`."""
+    return [statement for statement in extract_statements(value) if not is_allow(statement)]
+
+
+def loses_deny_statement(live: Any, expected: Any) -> bool:
+    """Return whether a denial was added. One with a declared denial's Sid or actions is an edit of that."""
+    before = list_denials(live)
+    after = list_denials(expected)
+    if len(before) > len(after):
+        return True
+    return not all(_has_counterpart(denial, after) for denial in before)
+
+
+def _has_counterpart(statement: Mapping[str, Any], others: list[Mapping[str, Any]]) -> bool:
+    names = [name for name in _STATEMENT_IDENTITY if name in statement]
+    return any(statement[name] == other.get(name) for other in others for name in names)
+
+
+def loses_blocking_field(name: str, live: Any, expected: Any) -> bool:
+    """Return whether fewer fields block access after the revert, as when a permissions boundary goes."""
+    return _count_fields(_DENIAL, name, expected) < _count_fields(_DENIAL, name, live)
+
+
+def gains_blocking_field(name: str, live: Any, expected: Any) -> bool:
+    """Return whether more fields block access after the revert."""
+    return _count_fields(_DENIAL, name, expected) > _count_fields(_DENIAL, name, live)
+
+
+def loses_tool_marker(name: str, live: Any, expected: Any) -> bool:
+    """Return whether fewer fields name another tool after the revert, as when a `managed-by` tag goes."""
+    return _count_fields(_TOOL_MARKER, name, expected) < _count_fields(_TOOL_MARKER, name, live)
+
+
+def _count_fields(pattern: re.Pattern[str], name: str, value: Any) -> int:
+    return sum(1 for field in _iter_fields(value, name) if pattern.search(field))
+
+
+def _iter_fields(value: Any, name: str) -> Iterator[str]:
+    """Yield `path=value` for each leaf, without list indexes."""
+    if isinstance(value, Mapping) and value:
+        for key, item in value.items():
+            yield from _iter_fields(item, f"{name}.{key}")
+    elif isinstance(value, list):
+        for item in value:
+            yield from _iter_fields(item, name)
+    elif value is not ABSENT:
+        yield f"{name}={value}"

@@ -1,0 +1,170 @@
+"""Send the requests of one plain write or tag write.
+
+A plain `Write` calls one operation, and its `style` says what the request contains:
+
+    patch: Only the drifted properties.
+    whole: All properties of the write. Those without drift have their live values.
+    put: The same, without the unset properties.
+    each: One drifted property per request.
+    bare: No property, as in a start or stop operation.
+    changes: A list of patch operations, as API Gateway takes them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+from driftwarden.core.errors import UpdateWithheld
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.write import patches
+from driftwarden.remediation.write.declarations import (
+    get_removed_paths,
+    get_serializer,
+    get_tag_fields,
+    get_written_properties,
+    has_value_placeholder,
+    map_request_fields,
+)
+from driftwarden.remediation.write.requests import build_request, serialize_value
+from driftwarden.remediation.write.update import UpdateContext, is_unset
+from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.types import (
+    CustomWrite,
+    ListWrite,
+    Prop,
+    TagWrite,
+    Write,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _RequestValue:
+    """The serialized `value` of the property at the dotted `path`, and the request `member` that takes it."""
+
+    path: str
+    member: str
+    value: Any = field(repr=False)
+
+
+def send_tags(write: TagWrite, update: UpdateContext) -> None:
+    """Remove the extra tags, and then set the missing and changed ones."""
+    name = next(iter(get_written_properties(update.spec, write)))
+    if name not in update.drifted:
+        return
+
+    to_set, to_remove = update.diff_tags(name)
+    params = update.fill(write.params)
+    tags_path, keys_path = get_tag_fields(update.spec, write)
+    if to_remove:
+        update.call(
+            write.untag,
+            build_request(update, write.untag, params, {keys_path: write.serialize_keys(to_remove)}),
+        )
+    if to_set:
+        pairs = serialize_value(
+            write.serialize_tags, [{"Key": key, "Value": value} for key, value in sorted(to_set.items())]
+        )
+        update.call(write.tag, build_request(update, write.tag, params, {tags_path: pairs}))
+
+
+def send_write(write: Write, update: UpdateContext) -> None:
+    """Send the requests of one write, in the form that `Write.style` describes."""
+    # The write may be the delete call of a property that must be unset. That request has no values.
+    if any(update.differs(path) and update.is_unset(path) for path in get_removed_paths(update.spec, write)):
+        send_request(write, update, update.fill(write.params), {})
+    if write.style == "bare":
+        if any(map(update.differs, get_written_properties(update.spec, write))):
+            send_request(write, update, update.fill(write.params), {})
+        return
+
+    values = list(_iter_request_values(write, update))
+    if write.style == "each":
+        for item in values:
+            with record_withheld(update, item.path):
+                _send_one(write, update, item.member, item.value)
+    elif write.style == "changes" and values:
+        run_check(write, update)
+        if operations := list(_iter_patch_operations(write, update, values)):
+            send_request(write, update, update.fill(write.params), {write.request_path: operations})
+    elif values:
+        send_request(write, update, update.fill(write.params), {item.member: item.value for item in values})
+
+
+def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[_RequestValue]:
+    """Yield each value that the write must send."""
+    targets = map_request_fields(update.spec, write)
+    send_all = write.style in {"whole", "put"} and any(update.differs(path) for path in targets)
+    for path, target in targets.items():
+        drifted = update.differs(path)
+        if path in update.omitted or not (drifted or send_all):
+            continue
+        if drifted:
+            value = update.get_desired(path)
+        else:
+            value = get_path(update.live, path)
+        serialized = _serialize(write, update.spec.properties[path], target.serialize, value)
+        if serialized is not ABSENT:
+            yield _RequestValue(path, target.member, serialized)
+
+
+def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
+    """Return the request form of a value, or ABSENT to omit it."""
+    if is_unset(value):
+        if write.style == "put":
+            return ABSENT
+        value = prop.reset_value
+    if value is ABSENT or value is None:
+        return value
+    return convert(value)
+
+
+def _iter_patch_operations(
+    write: Write, update: UpdateContext, values: Iterable[_RequestValue]
+) -> Iterator[patches.PatchOperation]:
+    for item in values:
+        path = item.path
+        convert = get_serializer(update.spec, path)
+        live = _serialize(write, update.spec.properties[path], convert, get_path(update.live, path))
+        if live is ABSENT:
+            live = None
+        yield from patches.build_patch_operations(item.member.rstrip("/"), item.value, live)
+
+
+def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> None:
+    params = update.fill(write.params, member=member, value=value)
+    if has_value_placeholder(write.params):
+        send_request(write, update, params, {})
+    else:
+        send_request(write, update, params, {member: value})
+
+
+def send_request(write: Write, update: UpdateContext, params: Any, values: Mapping[str, Any]) -> None:
+    """Check, build and send one request, and wait for it. An empty finalized request is not sent."""
+    run_check(write, update)
+    request: Mapping[str, Any] = build_request(update, write.operation, params, values)
+    if write.finalize_request:
+        request = write.finalize_request(update, dict(request))
+        if not request:
+            return
+    update.call(write.operation, request, already_applied_codes=write.already_applied_codes)
+    if write.wait_until:
+        update.wait(write.wait_until)
+
+
+def run_check(write: Write | ListWrite | CustomWrite, update: UpdateContext) -> None:
+    """Run the check that a write declares, if any. It raises an error to stop the write."""
+    if write.check:
+        write.check(update)
+
+
+@contextmanager
+def record_withheld(update: UpdateContext, *paths: str) -> Iterator[None]:
+    """Catch a request that is withheld for a mask or reference, and record it in `update.withheld`."""
+    try:
+        yield
+    except UpdateWithheld as error:
+        names = {path.partition(".")[0] for path in paths if update.differs(path)}
+        update.withheld.update(dict.fromkeys(sorted(names), str(error)))
