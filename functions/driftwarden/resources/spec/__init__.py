@@ -1,4 +1,4 @@
-"""The classes and helpers for declaring resource types. Start with `ResourceType` and `Prop` in `types.py`.
+"""The classes and helpers for declaring resource types. Start with `types.py` and `prop.py`.
 
 Declarations use these terms:
 
