@@ -28,7 +28,7 @@ from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceInd
 from driftwarden.scan.snapshots.document import StackSnapshot
 from driftwarden.state.acceptances import AcceptanceDocument
 from driftwarden.state.bucket import StateBucket
-from driftwarden.state.ownership.storage import _Header
+from driftwarden.state.ownership.index_format import _Header
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
 from driftwarden.version import __version__
 from scripts.generate.json_schemas import DOCUMENT_MODELS

@@ -1,7 +1,7 @@
 """The redacted summary of a stack that ownership checks cache.
 
-An account can have thousands of stacks, so a summary is small. Each resource is one JSON row of
-`[logical id, physical id, whether that id is known, properties, attributes]`, and the rows are compressed.
+An account can have thousands of stacks, so a summary is small. Each resource is one `ResourceRow`, and the
+rows are compressed.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import zlib
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import orjson
 
@@ -25,6 +25,15 @@ from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.collect import register_recorded_secrets
 from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.physical_ids import mask_physical_id
+
+ResourceRow: TypeAlias = tuple[
+    str,  # The logical id.
+    str,  # The physical id.
+    bool,  # Whether the physical id is known.
+    dict[str, Any],  # The properties.
+    dict[str, Any],  # The attributes.
+]
+"""One resource as a JSON array. It is a plain tuple, because orjson does not serialize named tuples."""
 
 PARTLY_UNREADABLE: Final = "Some of its entries cannot be read."
 
@@ -135,7 +144,9 @@ def _list_variants(record: ResourceState) -> list[ResourceState]:
     return [unresolved, replace(record, properties=outputs.resolved)]
 
 
-def _summarize(record: ResourceState, records: Mapping[str, ResourceState], redactor: Redactor) -> list[Any]:
+def _summarize(
+    record: ResourceState, records: Mapping[str, ResourceState], redactor: Redactor
+) -> ResourceRow:
     """Return the row of a resource."""
     if get_lookup_type(record) == SDK_CALL_TYPE:
         properties = _summarize_calls(record.properties)
@@ -153,7 +164,7 @@ def _summarize(record: ResourceState, records: Mapping[str, ResourceState], reda
         }
 
     has_id = not record.id_error
-    return [record.logical_id, physical_id, has_id, redactor.redact(masked), redactor.redact(attributes)]
+    return record.logical_id, physical_id, has_id, redactor.redact(masked), redactor.redact(attributes)
 
 
 def _summarize_calls(properties: Properties) -> dict[str, Any]:

@@ -25,7 +25,8 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
 from driftwarden.state.ownership.declarations import StackDeclarations
-from driftwarden.state.ownership.storage import IndexContent, IndexStorage
+from driftwarden.state.ownership.index_format import IndexContent
+from driftwarden.state.ownership.storage import IndexStorage
 
 LISTING_KEY: Final = ""
 """The key under which `list_failures` reports that the stacks could not be listed."""
