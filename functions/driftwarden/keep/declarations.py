@@ -10,7 +10,7 @@ secret could be `abc`.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.lossy_text import restore_text
@@ -22,7 +22,7 @@ from driftwarden.secrets import MASK, Redactor
 from driftwarden.state.template.evaluator import Evaluator, is_function, list_variables
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.parser import Template, has_no_echo
-from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons
+from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons, collapse
 
 NEW_VALUE: Final = format_unknown("set by the deploy")
 """Stands for a value that will change, such as the ARN of a new or replaced resource."""
@@ -33,6 +33,13 @@ _NEXT_VALUE: Final = "the next value of "
 def mark_undetermined(reasons: UnknownReasons, subject: str, reason: object) -> str:
     """Return the token for a value that a deployment may or may not change."""
     return reasons.add(_NEXT_VALUE + subject, ValueUnavailable(str(reason).rstrip(".")))
+
+
+def mark_new(value: Any) -> Any:
+    """Keep a changed value recognizable as such, even if it is unknown or will be masked."""
+    if not has_unknown(value):
+        return value
+    return collapse([value, NEW_VALUE])
 
 
 def list_undetermined(value: Any) -> list[str]:
@@ -47,17 +54,20 @@ class DeclarationComparer:
 
     Attributes:
         compares_text: Whether `30` equals `"30"`. It does in CloudFormation, but not in cdkd.
-        original_texts: CloudFormation can return a deployed `café` as `caf?`. If that may have happened, a
-            value in which to look for the original strings. Otherwise ABSENT.
+        has_lossy_text: Whether the old declaration may have `caf?` for `café`, as CloudFormation returns it.
+            A change from `caf?` to `café` is then only possible, not certain.
+        original_texts: A value with strings that are known to be deployed. If it has `café`, that possible
+            change is no change.
     """
 
     compares_text: bool
-    original_texts: Any = ABSENT
+    has_lossy_text: bool
+    original_texts: Any = field(default_factory=dict)
 
     def iter_changes(self, old: Any, new: Any, path: Path = ()) -> Iterator[tuple[Path, bool]]:
         """Yield each path that may differ, with whether it certainly does. Paths include list indexes."""
         if isinstance(old, Mapping) and isinstance(new, Mapping):
-            if self._has_lossy_text:
+            if self.has_lossy_text:
                 restored_keys = restore_text(list(old), list(new))
                 old = dict(zip(restored_keys, old.values(), strict=True))
             for key in {**old, **new}:
@@ -69,15 +79,11 @@ class DeclarationComparer:
             is_certain = old is ABSENT or new is ABSENT or NEW_VALUE in str(new)
             yield path, is_certain
         elif not self._is_equal(old, new):
-            differs_only_in_lost_characters = self._has_lossy_text and restore_text(old, new) == new
+            differs_only_in_lost_characters = self.has_lossy_text and restore_text(old, new) == new
             if not differs_only_in_lost_characters:
                 yield path, True
             elif restore_text(old, self.original_texts) != new:
                 yield path, False  # Nothing confirms that each `?` stood for the character that `new` has.
-
-    @property
-    def _has_lossy_text(self) -> bool:
-        return self.original_texts is not ABSENT
 
     def _is_equal(self, old: Any, new: Any) -> bool:
         if self.compares_text and all(isinstance(value, str | int | float) for value in (old, new)):

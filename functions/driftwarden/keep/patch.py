@@ -116,7 +116,8 @@ class Patcher:
         old = normalize(get_element(deployed.resource_type, deployed.properties, path))
         new = normalize(get_element(deployed.resource_type, in_file.properties, path))
 
-        changes = DeclarationComparer(compares_text=True, original_texts=new).iter_changes(old, new)
+        comparer = DeclarationComparer(compares_text=True, has_lossy_text=True, original_texts=new)
+        changes = comparer.iter_changes(old, new)
         if any(is_certain for _, is_certain in changes):
             raise Refusal(
                 f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand"

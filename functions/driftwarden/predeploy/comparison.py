@@ -3,6 +3,8 @@
 Most values are compared directly. If one is secret or unknown, CloudFormation's deployed template can still
 give the answer: `!Ref Password` is unchanged if both templates have it, and the deployment keeps the
 parameter. cdkd stores no template, so the result is then undetermined.
+
+CloudFormation can also return a deployed `café` as `caf?`. Such text is called lossy.
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.keep.declarations import DeclarationComparer, list_undetermined, trace_expression
 from driftwarden.predeploy.deployed import DeployedStack
@@ -49,19 +51,17 @@ class TemplateComparer:
             new: Its evaluated properties in the new template.
             live: Its live properties, which show the characters that a deployed `?` stands for.
         """
-        original_texts: Any = ABSENT
-        if old.has_lossy_text:
-            original_texts = live
         comparer = DeclarationComparer(
-            compares_text=not self._deployed.is_cdkd, original_texts=original_texts
+            compares_text=not self._deployed.is_cdkd, has_lossy_text=old.has_lossy_text, original_texts=live
         )
 
         changed = []
         undetermined = {}
         for path, is_certain in comparer.iter_changes(old.properties, new):
-            comparison = CHANGED
-            if not is_certain:
-                comparison = self._compare_hidden(old, path, get_nested_value(new, path))
+            if is_certain:
+                changed.append(path)
+                continue
+            comparison = self._compare_uncertain(old, path, get_nested_value(new, path))
             if comparison.is_changed:
                 changed.append(path)
             elif comparison.undetermined_reason:
@@ -98,14 +98,14 @@ class TemplateComparer:
             return Comparison(undetermined_reason=str(self._reasons.explain(tokens)))
         if before == after:
             return UNCHANGED
-        # CloudFormation can return `café` as `caf?`. With no originals, such a difference is undetermined.
-        comparer = DeclarationComparer(compares_text=True, original_texts={})
+        # CloudFormation can return `café` as `caf?`, so such a difference is not certain.
+        comparer = DeclarationComparer(compares_text=True, has_lossy_text=True)
         if any(is_certain for _, is_certain in comparer.iter_changes(before, after)):
             return CHANGED
         return Comparison(undetermined_reason="CloudFormation does not return its exact deployed value")
 
-    def _compare_hidden(self, record: ResourceState, path: Path, new_value: Any) -> Comparison:
-        """Compare a property that is unknown or masked on one side."""
+    def _compare_uncertain(self, record: ResourceState, path: Path, new_value: Any) -> Comparison:
+        """Compare a property that is unknown or masked on one side, or may have lost characters."""
         if not self._deployed.is_cdkd:
             old, new = self._get_sections(record.logical_id, "Properties")
             return self.compare_expressions(old, new, path, record)

@@ -14,6 +14,7 @@ from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailabl
 from driftwarden.core.model import Properties, StackRef, StackState
 from driftwarden.keep.changes import WHOLE_RESOURCE, Action, ResourceChange
 from driftwarden.predeploy.deployed import AccountAccess, DeployedStack, wrap_deployed_state
+from driftwarden.predeploy.nested_stacks import describe_nested
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.update import StackUpdate
 from driftwarden.state.template.resolver import limit_recursion
@@ -40,7 +41,7 @@ class Deployment:
         """Return what happens to each resource of a deployed stack. Raises StateError if that is unknown."""
         action = self._find_removal(ref)
         if action is None:
-            return self.get_update(ref).list_changes()
+            return self.get_update(ref).resources.list_changes()
 
         changes = {}
         for logical_id, record in self.states[ref].records.items():
@@ -60,7 +61,7 @@ class Deployment:
                 new = self.roots[ref]
             else:
                 parent, logical_id = _split(ref)
-                new = self.get_update(parent).describe_nested(logical_id, deployed)
+                new = describe_nested(self.get_update(parent), logical_id, deployed)
             self._updates[ref] = StackUpdate(new, deployed, self)
         return self._updates[ref]
 
@@ -98,7 +99,7 @@ class Deployment:
         parent, logical_id = _split(ref)
         action = self._find_removal(parent)
         if action is None:
-            return _get_removal(self.get_update(parent).get_change(logical_id))
+            return _get_removal(self.get_update(parent).resources.get_change(logical_id))
 
         if parent in self.states:
             record = self.states[parent].records.get(logical_id)

@@ -1,0 +1,211 @@
+"""Decide whether a deployment creates, updates, replaces or removes each resource of a stack.
+
+A resource's new properties are evaluated and compared with the deployed ones. A path is "undetermined" if it
+is not known whether its value changes. A resource with the same properties can still be updated for another
+cause: new stack tags, new metadata, or an entry in the change set.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.core.errors import StateUnreadable
+from driftwarden.core.formatting.names import format_untrusted
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.keep.changes import (
+    WHOLE_RESOURCE,
+    Action,
+    ResourceChange,
+    allows_replacement,
+    requires_replacement,
+)
+from driftwarden.keep.declarations import (
+    DeclarationComparer,
+)
+from driftwarden.predeploy.comparison import UNCHANGED, Comparison, TemplateComparer
+from driftwarden.predeploy.deployed import DeployedStack
+from driftwarden.predeploy.new_stack import NewStack
+from driftwarden.state.template.evaluator import Evaluator
+from driftwarden.state.template.resolver import limit_recursion
+from driftwarden.state.template.unknowns import PathCollector
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _ConditionResult:
+    """Whether a resource may exist after the deployment and, if that is not certain, why."""
+
+    may_exist: bool
+    undetermined_reason: str | None = None
+
+
+class ResourceChanges:
+    """The changes of one stack's resources, evaluated on demand and cached. Not thread-safe.
+
+    Args:
+        new: What the deployment sends.
+        deployed: The stack as it is.
+        evaluator: Evaluates the new template. A reference to a resource makes it call `get_change`.
+        live: The live properties by logical id.
+
+    Attributes:
+        new_properties: The evaluated properties by logical id, with placeholders for unknown values.
+            `get_change` adds those of a resource that may exist after the deployment.
+        stack_tags: The stack's tags after the deployment.
+        has_new_stack_tags: Whether they may differ from the deployed ones.
+    """
+
+    def __init__(
+        self, new: NewStack, deployed: DeployedStack, evaluator: Evaluator, live: Mapping[str, Properties]
+    ) -> None:
+        self._new = new
+        self._deployed = deployed
+        self._evaluator = evaluator
+        self._template = evaluator.template
+        self._live = live
+        self._state = deployed.state
+        self._reasons = deployed.access.reasons
+        self._comparer = TemplateComparer(deployed, evaluator)
+        self._changes: dict[str, ResourceChange] = {}
+        self._in_progress: set[str] = set()
+        self.new_properties: dict[str, Any] = {}
+
+        self.stack_tags = self._state.tags
+        if new.tags is not None and not deployed.is_cdkd:
+            self.stack_tags = new.tags
+        # A deployed tag `caf?` is taken to be the same as a new `café`.
+        comparer = DeclarationComparer(
+            compares_text=True, has_lossy_text=True, original_texts=self.stack_tags
+        )
+        self.has_new_stack_tags = any(comparer.iter_changes(self._state.tags, self.stack_tags))
+
+    def list_changes(self) -> dict[str, ResourceChange]:
+        """Return the change of every deployed or newly declared resource, by logical id."""
+        return {name: self.get_change(name) for name in {**self._state.records, **self._template.resources}}
+
+    def get_change(self, logical_id: str) -> ResourceChange:
+        """Return what the deployment does to a resource."""
+        if logical_id in self._changes:
+            return self._changes[logical_id]
+        if logical_id in self._in_progress:
+            raise StateUnreadable(f"The new template's {format_untrusted(logical_id)} depends on itself.")
+
+        self._in_progress.add(logical_id)
+        try:
+            with limit_recursion():
+                self._changes[logical_id] = self._build_change(logical_id)
+        finally:
+            self._in_progress.remove(logical_id)
+        return self._changes[logical_id]
+
+    def _build_change(self, logical_id: str) -> ResourceChange:
+        old = self._state.records.get(logical_id)
+        declaration = self._template.resources.get(logical_id)
+        if not declaration:
+            return _build_removal(old)
+        condition = self._evaluate_condition(logical_id, declaration)
+        if not condition.may_exist:
+            return _build_removal(old)
+
+        base = old or ResourceState(logical_id=logical_id, resource_type="", physical_id="", properties={})
+        evaluated = self._evaluator.evaluate(declaration.get("Properties") or {})
+        properties = self._deployed.rewrite(evaluated, base)
+        if properties is ABSENT:
+            properties = {}
+        self.new_properties[logical_id] = properties
+
+        record = self._build_record(base, declaration["Type"], properties)
+        if old is None:
+            return ResourceChange(action=Action.CREATE, record=record)
+        if old.resource_type != record.resource_type:
+            return ResourceChange(action=Action.REPLACE, record=record)
+        return self._compare_resource(old, record, condition)
+
+    def _evaluate_condition(self, logical_id: str, declaration: Mapping[str, Any]) -> _ConditionResult:
+        name = declaration.get("Condition")
+        if not isinstance(name, str):
+            return _ConditionResult(may_exist=True)
+        result = self._evaluator.evaluate_condition(name)
+        if isinstance(result, bool):
+            return _ConditionResult(may_exist=result)
+        if self._comparer.has_same_condition(logical_id):
+            return _ConditionResult(may_exist=logical_id in self._state.records)
+        return _ConditionResult(may_exist=True, undetermined_reason=str(self._reasons.explain(result)))
+
+    def _compare_resource(
+        self, old: ResourceState, new: ResourceState, condition: _ConditionResult
+    ) -> ResourceChange:
+        """Return the change of a resource that both templates declare with the same type."""
+        logical_id = old.logical_id
+        live = self._live.get(logical_id, {})
+        paths, undetermined = self._comparer.compare_properties(old, self.new_properties[logical_id], live)
+        if condition.undetermined_reason:
+            undetermined[WHOLE_RESOURCE] = condition.undetermined_reason
+
+        metadata = self._compare_metadata(logical_id)
+        if metadata.undetermined_reason:
+            undetermined[("Metadata",)] = metadata.undetermined_reason
+        listed_changes = self._new.listed_changes or {}
+        if self._new.is_change_set and logical_id not in listed_changes:
+            undetermined.clear()  # CloudFormation knows the hidden values, and has found no change.
+
+        cause = self._find_other_cause(logical_id, metadata)
+        is_listed_as_replaced = listed_changes.get(logical_id, False)
+        if is_listed_as_replaced or requires_replacement(old.resource_type, paths, self._state.ref.source):
+            action = Action.REPLACE
+        elif paths or cause:
+            action = Action.UPDATE
+        else:
+            action = Action.NONE
+        return ResourceChange(
+            action=action,
+            record=new,
+            paths=tuple(paths),
+            undetermined=undetermined,
+            cause=cause,
+            may_replace=allows_replacement(old.resource_type, [*paths, *undetermined]),
+        )
+
+    def _build_record(self, record: ResourceState, resource_type: str, properties: Any) -> ResourceState:
+        """Return the state that a resource will have after the deployment."""
+        paths = PathCollector(self._reasons)
+        converted = {}
+        if isinstance(properties, Mapping):
+            converted = paths.convert(properties)
+        return replace(
+            record,
+            resource_type=resource_type,
+            properties=converted,
+            observed=None,
+            no_echo_leaves=tuple(paths.secret),
+            no_echo_patterns=tuple(paths.secret_patterns),
+            unknown_values=tuple(paths.unknown),
+            stack_tags=self.stack_tags,
+            resolved_at=None,
+            current_outputs=None,
+        )
+
+    def _compare_metadata(self, logical_id: str) -> Comparison:
+        if self._new.is_change_set:
+            return UNCHANGED  # The change set itself lists the resources that are updated.
+        return self._comparer.compare_metadata(logical_id)
+
+    def _find_other_cause(self, logical_id: str, metadata: Comparison) -> str:
+        """Return what updates a resource apart from its properties, for a message. Empty if nothing does."""
+        if self.has_new_stack_tags:
+            return "the stack's tags"
+        if logical_id in (self._new.listed_changes or ()):
+            return "it, according to the change set"
+        if metadata.is_changed:
+            return "its metadata"
+        return ""
+
+
+def _build_removal(old: ResourceState | None) -> ResourceChange:
+    """Return the change of a resource that the stack does not have after the deployment."""
+    if old is None:
+        return ResourceChange(action=Action.NONE)
+    if old.is_retained:
+        return ResourceChange(action=Action.RETAIN)
+    return ResourceChange(action=Action.REMOVE)
