@@ -8,10 +8,11 @@ then protected in three ways, and `build_finding` applies all of them:
 - By form (`credentials.py`): a value that is named or formatted like a credential is masked.
 """
 
-from driftwarden.secrets.collect import redact_request_values, register_live_secrets
+from driftwarden.secrets.collect import register_live_secrets
 from driftwarden.secrets.findings import build_finding, mask_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
+from driftwarden.secrets.request_values import redact_request_values
 from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver, get_required_reads
 from driftwarden.secrets.resolve_baseline import resolve_baseline
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline

@@ -9,22 +9,17 @@ A *token* is one `{{resolve:...}}` in a text. A *substitution* is a `${name}` va
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.compare.coverage import is_editable
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.findings import Gap
-from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,
-    NotComparedCause,
     Path,
     ResourceState,
     SecretText,
-    UnknownValue,
 )
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.secrets.aliases import (
@@ -42,6 +37,7 @@ from driftwarden.secrets.mask import (
 )
 from driftwarden.secrets.references import MASK, REFERENCE_PATTERN
 from driftwarden.secrets.substitutions import SubstitutedProperties
+from driftwarden.secrets.unresolved_values import UnresolvedValues
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,15 +49,21 @@ class ResolvedNode:
     mask: SecretMask | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class _ResolvedText:
+    """A text with all tokens replaced. It is secret if the value of any token is."""
+
+    text: str
+    is_secret: bool
+
+
 class PropertyResolver:
     """Resolves the references in one property map and records which paths are secret.
 
     Attributes:
-        problems: Why values could not be resolved, in order and without duplicates.
-        gaps: The values that cannot be compared, by path.
-        unavailable: For each gap that a user can fix, whether all of its references are denied or deleted.
+        unresolved: The values that could not be resolved, and why.
         originals: The recorded form of each resolved secret string.
-        keys: The recorded form of each resolved secret map key.
+        original_keys: The recorded form of each resolved secret map key.
         unwritable: Why a document cannot be reverted, by property name.
         reference_texts: The recorded strings at secret paths that may be shown.
     """
@@ -69,11 +71,9 @@ class PropertyResolver:
     def __init__(
         self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
     ) -> None:
-        self.problems: dict[UnresolvedReference, None] = {}
-        self.gaps: dict[Path, Gap] = {}
-        self.unavailable: dict[Path, bool] = {}
+        self.unresolved = UnresolvedValues(record.resource_type)
         self.originals: dict[str, str] = {}
-        self.keys: dict[str, str] = {}
+        self.original_keys: dict[str, str] = {}
         self.unwritable: dict[str, str] = {}
         self.reference_texts: set[str] = set()
         self._type = record.resource_type
@@ -82,33 +82,9 @@ class PropertyResolver:
         self._resolutions = resolutions
         self._substituted = substituted
 
-    def add_unknown_values(self, values: Iterable[UnknownValue]) -> None:
-        """Record the template's unknown values."""
-        for value in values:
-            reason = f"{format_path(value.path)}: {value.reason}"
-            self._add_problem(UnresolvedReference(cause=value.cause, reason=reason), value.path)
-
-    def _add_problem(self, problem: UnresolvedReference, path: Path) -> None:
-        """Record why a path cannot be compared, unless nobody can edit its value.
-
-        A path keeps its first reason, but one that the user can fix replaces it.
-        """
-        if not is_editable(self._type, path):
-            return
-        self.problems[problem] = None
-        fixable = problem.cause is NotComparedCause.REFUSED
-        if fixable or path not in self.gaps:
-            reason = problem.reason.removeprefix(f"{format_path(path)}: ")
-            self.gaps[path] = Gap(path=path, reason=reason, fixable=fixable)
-        if fixable:
-            self.unavailable[path] = problem.is_unavailable and self.unavailable.get(path, True)
-
     def resolve(self, raw: Any, path: Path) -> ResolvedNode:
         """Resolve a value recursively. A NoEcho parameter's value is not recorded, so it is UNKNOWN."""
-        if (
-            casefold_path(path) in self._casefolded_no_echo_paths
-            and to_schema_path(self._type, path) in self._no_echo_paths
-        ):
+        if self._is_no_echo(path):
             return ResolvedNode(UNKNOWN, MASK, FULL_MASK)
         if isinstance(raw, str):
             return self._resolve_text(raw, path)
@@ -118,6 +94,13 @@ class PropertyResolver:
             return self._resolve_list(raw, path)
         return ResolvedNode(raw, raw)
 
+    def _is_no_echo(self, path: Path) -> bool:
+        # The first test is cheap, and saves the schema lookup for most paths.
+        return (
+            casefold_path(path) in self._casefolded_no_echo_paths
+            and to_schema_path(self._type, path) in self._no_echo_paths
+        )
+
     def _resolve_text(self, raw: str, path: Path) -> ResolvedNode:
         """Resolve a string. One unresolvable part makes all of it UNKNOWN.
 
@@ -126,7 +109,8 @@ class PropertyResolver:
         """
         if raw == MASK:
             return ResolvedNode(raw, raw, FULL_MASK)
-        if self._check_missing_substitution(raw, path):
+        if self._lacks_substitution(raw, path):
+            self.unresolved.add_missing_substitution(path)
             return self._mark_unknown_secret(raw, path)
 
         has_token = REFERENCE_PATTERN.search(raw) is not None
@@ -137,24 +121,24 @@ class PropertyResolver:
             if document is not ABSENT:
                 return self.resolve(document, path)
 
+        if is_unknown and has_token:
+            return self._mark_unknown_secret(raw, path)
         if is_unknown:
             self._mark_unwritable(path)
-            if has_token:
-                return self._mark_unknown_secret(raw, path)
             return ResolvedNode(UNKNOWN, raw)
         if has_token:
             return self._resolve_tokens(raw, path)
         return ResolvedNode(raw, raw)
 
     def _resolve_tokens(self, raw: str, path: Path) -> ResolvedNode:
-        text, secret = self._replace_tokens(raw, path)
-        if text is None:
+        resolved = self._replace_tokens(raw, path)
+        if resolved is None:
             return self._mark_unknown_secret(raw, path)
-        if not secret:
-            return ResolvedNode(text, text)
+        if not resolved.is_secret:
+            return ResolvedNode(resolved.text, resolved.text)
         self.reference_texts.add(raw)
-        self.originals[text] = raw
-        return ResolvedNode(SecretText(text), raw, FULL_MASK)
+        self.originals[resolved.text] = raw
+        return ResolvedNode(SecretText(resolved.text), raw, FULL_MASK)
 
     def _mark_unknown_secret(self, raw: str, path: Path) -> ResolvedNode:
         self.reference_texts.add(raw)
@@ -169,17 +153,10 @@ class PropertyResolver:
         if name in self._substituted.documents:
             self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
 
-    def _check_missing_substitution(self, raw: str, path: Path) -> bool:
-        """Return whether the text uses a substitution with no recorded value, and record the problem."""
+    def _lacks_substitution(self, raw: str, path: Path) -> bool:
+        """Return whether the text uses a substitution with no recorded value."""
         pattern = self._substituted.missing_variables.get(str(path[0]))
-        if pattern is None or not pattern.search(raw):
-            return False
-        reason = (
-            f"{path[0]} needs a substitution that is missing or masked in the state, so the "
-            "document is only partly compared"
-        )
-        self._add_problem(UnresolvedReference(cause=NotComparedCause.UNRESOLVED_TOKEN, reason=reason), path)
-        return True
+        return pattern is not None and pattern.search(raw) is not None
 
     def _parse_document(self, raw: str, path: Path) -> Any:
         """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
@@ -194,10 +171,10 @@ class PropertyResolver:
         keys_resolved = True
         for key, item in raw.items():
             node = self.resolve(item, (*path, key))
-            name = self._resolve_key(key, path)
-            if name is None:
+            resolved_key = self._resolve_key(key, path)
+            if resolved_key is None:
                 keys_resolved = False
-            name = name or key
+            name = resolved_key or key
             values[name] = node.value
             display_values[name] = node.display_value
             if node.mask:
@@ -212,12 +189,18 @@ class PropertyResolver:
 
     def _resolve_key(self, key: str, path: Path) -> str | None:
         """Return the resolved map key, or None if it cannot be resolved."""
-        if UNKNOWN_PREFIX in key or self._check_missing_substitution(key, (*path, key)):
+        if UNKNOWN_PREFIX in key:
             return None
-        name, secret = self._replace_tokens(key, path)
-        if name is not None and secret:
-            self.keys[name] = key
-        return name
+        if self._lacks_substitution(key, (*path, key)):
+            self.unresolved.add_missing_substitution((*path, key))
+            return None
+
+        resolved = self._replace_tokens(key, path)
+        if resolved is None:
+            return None
+        if resolved.is_secret:
+            self.original_keys[resolved.text] = key
+        return resolved.text
 
     def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> ResolvedNode:
         nodes = [self.resolve(item, (*path, index)) for index, item in enumerate(raw)]
@@ -226,18 +209,18 @@ class PropertyResolver:
         mask = build_list_mask([(node.display_value, node.mask) for node in nodes])
         return ResolvedNode(values, display_values, mask)
 
-    def _replace_tokens(self, raw: str, path: Path) -> tuple[str | None, bool]:
-        """Return the resolved text (None if any token has no value) and whether it contains a secret."""
+    def _replace_tokens(self, raw: str, path: Path) -> _ResolvedText | None:
+        """Return the resolved text, or None if a token has no value. Failures are added to `unresolved`."""
         resolutions = [self._resolutions.get(token) for token in REFERENCE_PATTERN.findall(raw)]
         for resolution in resolutions:
             if isinstance(resolution, UnresolvedReference):
-                self._add_problem(resolution, path)
+                self.unresolved.add(resolution, path)
         values = [resolution for resolution in resolutions if isinstance(resolution, ResolvedReference)]
         if len(values) < len(resolutions):
-            return None, True
+            return None
         parts = iter(values)
         text = REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw)
-        return text, any(value.secret for value in values)
+        return _ResolvedText(text, is_secret=any(value.secret for value in values))
 
 
 def _iter_no_echo_paths(record: ResourceState) -> Iterator[Path]:

@@ -86,8 +86,9 @@ def resolve_baseline(
         unneeded = list_unneeded_paths(record, live)
 
     property_resolver = PropertyResolver(record, resolutions, baseline)
+    unresolved = property_resolver.unresolved
     needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded))
-    property_resolver.add_unknown_values(needed_unknowns)
+    unresolved.add_unknown_values(needed_unknowns)
     resolved = property_resolver.resolve(baseline.values, ())
     template = resolved
     mask = resolved.mask
@@ -114,18 +115,16 @@ def resolve_baseline(
     return ResolvedBaseline(
         values=values,
         template_values=template_values,
-        cause=_select_cause(property_resolver.problems),
-        reason="; ".join(truncate_list([item.reason for item in property_resolver.problems], _MAX_REASONS)),
-        gaps=tuple(property_resolver.gaps.values()),
-        unavailable=tuple(
-            path for path, is_unavailable in property_resolver.unavailable.items() if is_unavailable
-        ),
+        cause=_select_cause(unresolved.problems),
+        reason="; ".join(truncate_list([item.reason for item in unresolved.problems], _MAX_REASONS)),
+        gaps=tuple(unresolved.gaps.values()),
+        unavailable=tuple(path for path, is_unavailable in unresolved.unavailable.items() if is_unavailable),
         is_provisional=bool(unneeded) or any(token not in resolutions for token in tokens),
         masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
         display_values=display_values,
         mask=mask,
         originals=property_resolver.originals,
-        original_keys=property_resolver.keys,
+        original_keys=property_resolver.original_keys,
         unwritable=property_resolver.unwritable,
         redactor=redactor,
     )
