@@ -143,3 +143,23 @@ def test_reminder_names_a_limited_number_of_routine_changes(known: int, label: s
     update = make_update(automation=label, status=make_sent(grouping="automation"))
     after = record_messages(SentRecord(counts={"": counts}), [], [update], NOW)
     assert (after.counts[""].automation.get(label) == 1) is is_named
+
+
+REMINDER: Final = make_message(interval=DAY)
+
+
+@pytest.mark.parametrize(
+    ("received", "failed", "expected"),
+    [
+        pytest.param([make_message()], [], {"": {"86400": EARLIER}}, id="news"),
+        pytest.param(
+            [REMINDER], [replace(REMINDER, route=Route.CHAT)], {"": {"86400": EARLIER}}, id="chat fails again"
+        ),
+        pytest.param([replace(REMINDER, route=Route.CHAT)], [], {}, id="chat catches up"),
+    ],
+)
+def test_missed_reminder_stays_due_until_chat_has_it(
+    received: list[Message], failed: list[Message], expected: dict[str, dict[str, str]]
+) -> None:
+    sent = SentRecord(chat_reminders={"": {"86400": EARLIER}})
+    assert record_messages(sent, received, [], NOW, failed).chat_reminders == expected

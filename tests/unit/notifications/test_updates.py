@@ -9,10 +9,11 @@ from typing import Final
 import pytest
 
 from driftwarden.findings.automation import EditReview, Verdict
+from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
-from driftwarden.findings.sent import SentRecord
+from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.comparison import describe_transient, get_notice_id
 from driftwarden.notifications.updates import WEEKLY, has_due_updates, list_updates
@@ -259,3 +260,56 @@ def test_no_verdict_stops_a_page(monkeypatch: pytest.MonkeyPatch) -> None:
     set_review(monkeypatch, Verdict.IGNORED)
     updates = list_updates(make_history(make_finding(CRITICAL)), NOW)
     assert [format_change(update) for update in updates if update.route is Route.URGENT] == ["new"]
+
+
+BY_TOOL: Final = Author(state=AuthorState.CONFIRMED, role="Tool")
+BY_OTHER: Final = Author(state=AuthorState.CONFIRMED, role="Admin")
+PENDING: Final = Author(state=AuthorState.PENDING)
+
+
+def make_edited(*authors: Author, state: FindingState = FindingState.OVERWRITTEN) -> TrackedFinding:
+    """Return a finding that had one value for each author. A rule ignores the values of role Tool."""
+    finding = make_finding(*[HIGH] * len(authors), state=state)
+    edits = tuple(
+        Edit(
+            revision=number,
+            digest=str(number),
+            level=HIGH,
+            seen_at=NOW,
+            author=author,
+            trusted_roles=("Tool",),
+            can_wait=author is PENDING,
+        )
+        for number, author in enumerate(authors, 1)
+    )
+    return replace(finding, revisions=replace(finding.revisions, edits=edits))
+
+
+EDITS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
+    "replaced by an ignored value": (make_edited(BY_OTHER, BY_TOOL), SENT, "ended"),
+    "replaced by another role's value": (make_edited(BY_OTHER, BY_OTHER), SENT, "transient"),
+    "replaced without an edit": (make_finding(HIGH, HIGH, state=FindingState.OVERWRITTEN), SENT, "transient"),
+    "another value after the ignored one": (make_edited(BY_OTHER, BY_TOOL, BY_OTHER), SENT, "transient"),
+    "open value after the ignored one": (
+        make_edited(BY_OTHER, BY_TOOL, BY_OTHER, state=FindingState.PERSISTING),
+        SENT,
+        "changed",
+    ),
+    "ignored value after a sent end": (make_edited(BY_OTHER, BY_TOOL), make_sent(None), "transient covered"),
+    "ignored values before a pending author": (
+        make_edited(BY_TOOL, BY_TOOL, PENDING, state=FindingState.NEW),
+        None,
+        "new AUTHOR, new covered",
+    ),
+    "ignored values before news": (
+        make_edited(BY_TOOL, BY_TOOL, BY_OTHER, state=FindingState.NEW),
+        None,
+        "new",
+    ),
+}
+
+
+@pytest.mark.parametrize(("finding", "alert", "expected"), EDITS.values(), ids=EDITS)
+def test_edits(finding: TrackedFinding, alert: SentAlert | None, expected: str) -> None:
+    updates = list_for_topic(make_history(finding, alert=alert))
+    assert ", ".join(map(format_change, updates)) == expected

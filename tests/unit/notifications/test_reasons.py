@@ -1,0 +1,105 @@
+"""One row for each condition that explains why a finding did or did not alert."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final
+
+import pytest
+
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.sent import SentAlert, SentRecord
+from driftwarden.notifications.causes import Hold
+from driftwarden.notifications.reasons import explain_alerts
+from driftwarden.notifications.situation import Situation
+from tests.support.notifications.builders import (
+    CRITICAL,
+    EARLIER,
+    HIGH,
+    NOW,
+    ago,
+    make_finding,
+    make_history,
+    make_sent,
+)
+
+LISTED: Final = Situation(now=NOW)
+OPEN: Final = make_finding(HIGH)
+RESOLVED: Final = make_finding(HIGH, state=FindingState.RESOLVED)
+ACCEPTANCE: Final = Suppression(kind=SuppressionKind.ACCEPTANCE, by="alice")
+SENT: Final = make_sent()
+SENT_END: Final = make_sent(None, 2, at=NOW)
+
+ALERTED: Final = f"Alerted at {EARLIER}."
+DAILY: Final = "It is in the daily reminder."
+DUE: Final = "The alert is due, and is sent by the next scan at the latest."
+HELD: Final = f"The alert is held, because {Hold.DEPLOY}."
+ENDED: Final = f"Ended at {EARLIER}: the live value matches the expected value again."
+NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
+
+REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
+    "unsent": (OPEN, None, DUE),
+    "sent": (OPEN, SENT, f"{ALERTED} {DAILY}"),
+    "sent without a page": (make_finding(CRITICAL), make_sent(CRITICAL), f"{ALERTED} {DAILY}"),
+    "grouped": (OPEN, make_sent(grouping="cause"), f"Alerted at {EARLIER}, with other findings. {DAILY}"),
+    "inventory": (
+        OPEN,
+        make_sent(grouping="inventory"),
+        f"Alerted at {EARLIER}, in the fleet's inventory. It is in the weekly reminder.",
+    ),
+    "during a deploy": (make_finding(pending_since=NOW), None, HELD),
+    "changed during a deploy": (make_finding(HIGH, pending_since=NOW), SENT, f"{ALERTED} {HELD}"),
+    "unchecked": (
+        replace(OPEN, state=FindingState.UNKNOWN),
+        None,
+        f"The last scan could not check it. {DUE}",
+    ),
+    "accepted": (
+        make_finding(HIGH, state=FindingState.ACCEPTED, suppression=ACCEPTANCE),
+        SENT_END,
+        "Suppressed: accepted by alice.",
+    ),
+    "only listed": (make_finding(is_drift=False), None, NOT_DRIFT),
+    "hidden by a setting": (make_finding(state=FindingState.IGNORED), None, NOT_DRIFT),
+    "ended unsent": (RESOLVED, None, f"{ENDED} {DUE}"),
+    "end sent": (RESOLVED, SENT_END, f"{ENDED} That was announced at {NOW}."),
+    "end covered by the account": (
+        RESOLVED,
+        replace(SENT_END, grouping="account"),
+        f"{ENDED} The alert about its account covers it, as of {NOW}.",
+    ),
+    "only an earlier end sent": (RESOLVED, make_sent(None, 0, at=ago(days=1)), f"{ENDED} {DUE}"),
+    "open after a sent end": (OPEN, make_sent(None, 0), DUE),
+    "ended with its deploy": (
+        make_finding(state=FindingState.RESOLVED),
+        None,
+        f"{ENDED} It needed no alert, for example because only a running deploy showed it.",
+    ),
+}
+
+
+def explain(history: FindingHistory, situation: Situation = LISTED, *, has_failed: bool = False) -> str:
+    [(_, reason)] = explain_alerts(history, SentRecord(), situation, has_failed=has_failed)
+    return reason
+
+
+@pytest.mark.parametrize(("finding", "alert", "expected"), REASONS.values(), ids=REASONS)
+def test_reason(finding: TrackedFinding, alert: SentAlert | None, expected: str) -> None:
+    assert explain(make_history(finding, alert=alert)) == expected
+
+
+@pytest.mark.parametrize(("fleet", "retry"), [("", "scan"), ("shops", "run of fleet shops")])
+def test_failed_delivery_names_its_retry(fleet: str, retry: str) -> None:
+    reason = explain(make_history(OPEN), replace(LISTED, fleet=fleet), has_failed=True)
+    assert reason.startswith("The alert was not delivered: ")
+    assert reason.endswith(f"It is retried by the next {retry}.")
+
+
+@pytest.mark.parametrize(("hours", "every"), [(0, "scan"), (6, "6 hour(s)")])
+def test_reminder_interval_of_the_rule_file(hours: int, every: str) -> None:
+    situation = replace(LISTED, reminders={HIGH: timedelta(hours=hours)})
+    reason = explain(make_history(OPEN, alert=SENT), situation)
+    assert reason == f"{ALERTED} The rule file sets its reminder to every {every}."
