@@ -10,7 +10,7 @@ A *token* is one `{{resolve:...}}` in a text. A *substitution* is a `${name}` va
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from driftwarden.core.advice import RESTORE_BY_HAND
@@ -53,7 +53,7 @@ class ResolvedNode:
 class _ResolvedText:
     """A text with all tokens replaced. It is secret if the value of any token is."""
 
-    text: str
+    text: str = field(repr=False)
     is_secret: bool
 
 
