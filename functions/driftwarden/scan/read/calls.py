@@ -41,7 +41,7 @@ class CallSender:
     def __init__(self, spec: ResourceType, access: ReadAccess) -> None:
         self.called_operations: list[str] = []
         self._spec = spec
-        self._access = access
+        self.access = access
 
         read_calls = (*spec.calls, *spec.extra_read_calls)
         self._declared_calls = {call.operation: call for call in (*read_calls, *spec.update_read_calls)}
@@ -70,7 +70,7 @@ class CallSender:
         """
         declared = self._declared_calls[operation]
         service = declared.service or self._spec.service
-        if not_configured_codes and (service, operation, region) in self._access.unsupported_operations:
+        if not_configured_codes and (service, operation, region) in self.access.unsupported_operations:
             return ABSENT
 
         self.called_operations.append(f"{service}:{operation}")
@@ -81,7 +81,7 @@ class CallSender:
                 code = get_error_code(error)
                 if _matches_code(error, code, not_configured_codes):
                     if _matches_code(error, code, UNKNOWN_OPERATION_CODES):
-                        self._access.unsupported_operations.add((service, operation, region))
+                        self.access.unsupported_operations.add((service, operation, region))
                     return ABSENT
                 if declared.detects_deletion and _matches_code(error, code, self._spec.not_found_codes):
                     if operation != self._main_operation:
@@ -96,7 +96,7 @@ class CallSender:
     def _send_once(
         self, service: str, declared: Call, params: Mapping[str, Any], paginate_path: str, region: str
     ) -> Any:
-        if not hasattr(self._access.clients.retrying_client(service, region), xform_name(declared.operation)):
+        if not hasattr(self.access.clients.retrying_client(service, region), xform_name(declared.operation)):
             operation = f"{service}:{declared.operation}"
             raise ReadError(
                 f"the installed botocore does not know {operation}. Upgrade boto3 and botocore.",
@@ -104,12 +104,12 @@ class CallSender:
                 code="OutdatedBotocore",
             )
         if not paginate_path:
-            return self._access.request(service, declared.operation, params, region)
+            return self.access.request(service, declared.operation, params, region)
 
         tokens = None
         if isinstance(declared.paginate, tuple):
             tokens = declared.paginate
-        pages = self._access.paginate(service, declared.operation, params, region, tokens)
+        pages = self.access.paginate(service, declared.operation, params, region, tokens)
         merged = merge_pages(pages, paginate_path)
         if merged is ABSENT:
             return declared.default

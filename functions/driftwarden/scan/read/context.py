@@ -68,8 +68,16 @@ class ReadContext:
         self.skipped_targets: frozenset[str] = frozenset()
         self.allows_partial_read = False
         self.denials: dict[str, str] = {}
-        self.access = access
         self._sender = CallSender(spec, access)
+
+    @property
+    def access(self) -> ReadAccess:
+        """The access through which every call is sent."""
+        return self._sender.access
+
+    @access.setter
+    def access(self, access: ReadAccess) -> None:
+        self._sender.access = access
 
     @property
     def called_operations(self) -> list[str]:
