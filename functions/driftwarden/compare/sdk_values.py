@@ -7,8 +7,7 @@ A live `RetentionInDays` of 30 is then no drift.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -18,22 +17,18 @@ from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.sdk_parameters import (
+    iter_sent_elements,
+    list_sent_values,
+)
 from driftwarden.compare.undeclared import find_undeclared
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
-from driftwarden.resources.registry import get_declaration, get_declared_properties
+from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.children import parse_resource_name
-from driftwarden.resources.spec.converters import Converter
-from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import SdkCall, list_sdk_calls
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import CustomWrite, Prop, Write, as_is
 
-_READ_OR_REMOVAL: Final = re.compile(
-    r"(?:admin|batch)?(?:get|list|describe|delete|remove|untag|detach|revoke|dis)"
-)
-"""The start of a lowercase operation name that sets no value, such as `admingetuser` or `disablerule`."""
-_ADDITION: Final = re.compile(r"add|associate|attach|register")
 _UPDATE: Final = re.compile(r"put|set|update|modify")
 _PLACEHOLDER: Final = re.compile(r"\{\{|\*\*\*|PHYSICAL:RESOURCEID:")
 """The start of `{{resolve:...}}`, a mask, or the CDK's placeholder for a custom resource's own id."""
@@ -44,9 +39,9 @@ def apply_sdk_calls(
 ) -> Properties:
     """Return the baseline (the expected properties) with the values that calls on this resource set.
 
-    A parameter is tied to a property if a revert would use the same operation, or if their names match.
+    The calls are applied in order. `sdk_parameters.py` guesses which properties each one sets.
     1. If the live value is what the call sent, it becomes expected, and no later call replaces it.
-    2. Otherwise the tie may be wrong, so the baseline stays. The exception is a policy that the template
+    2. Otherwise the guess may be wrong, so the baseline stays. The exception is a policy that the template
        omits: the sent policy becomes expected, so that edits to it are reported.
     3. Live elements that a call added to a list become expected.
     """
@@ -55,36 +50,21 @@ def apply_sdk_calls(
         return baseline
     differ = ResourceDiffer.from_record(record, baseline, context)
     updated = baseline
-    explained = set()
+    explained_paths = set()
     for call in calls:
-        for path, value in (*_map_by_write(call, record), *_map_by_name(call, differ.root)):
+        for path, value in list_sent_values(call, record, differ.root):
             prop = differ.root.get_descendant(path)
             actual = get_value(live, path)
-            if path in explained or prop.create_only:
+            if path in explained_paths or prop.create_only:
                 continue
-            if _produces(differ, prop, value, actual):
-                explained.add(path)
+            if _explains_live_value(differ, prop, value, actual):
+                explained_paths.add(path)
                 updated = replace_value(updated, path, actual)
             elif actual is not ABSENT and path[0] not in record.properties and _sets_policy(call, value):
                 updated = replace_value(updated, path, try_parse_json(value))
-        for name, sent in _map_additions(call, differ.root):
+        for name, sent in iter_sent_elements(call, differ.root):
             updated = _add_elements(differ, name, sent, updated, live)
     return updated
-
-
-def _map_additions(call: SdkCall, root: PropertyContext) -> Iterator[tuple[str, list[Any]]]:
-    """Yield the elements that a call adds to a list property, such as its `VPC` to `VPCs`."""
-    if not _ADDITION.match(call.operation):
-        return
-    for field, value in call.request.items():
-        list_names = [field.lower() + suffix for suffix in ("", "s", "list")]
-        for name in root.shape.properties:
-            if name.lower() not in list_names:
-                continue
-            prop = root.get_child(name)
-            if prop.is_resource_tags or prop.schema_path in prop.rules.owned_by or is_deeply_empty(value):
-                continue
-            yield prop.name, list_or_empty(value) or [value]
 
 
 def _add_elements(
@@ -129,76 +109,7 @@ def _normalize_service(name: str) -> str:
     return name.replace("-", "").lower()
 
 
-def _map_by_write(call: SdkCall, record: ResourceState) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield (path, possible value) for the properties that a revert would write with the same operation."""
-    for name, prop in get_declared_properties(record.resource_type).items():
-        if "*" in name:
-            continue
-        for write in _iter_writes(prop):
-            if write.operation.lower() != call.operation:
-                continue
-            path = tuple(name.split("."))
-            if call.operation.startswith("delete"):
-                yield path, prop.empty
-                continue
-
-            parameters = get_path(call.request, write.request_path)
-            sent = get_path(parameters, prop.request_path or name)
-            for value in _convert(prop, sent, call.request):
-                yield path, value
-
-
-def _iter_writes(prop: Prop) -> Iterator[Write]:
-    """Yield the API calls that set or remove a property."""
-    for write in prop.writes:
-        if isinstance(write, CustomWrite):
-            yield from (call for call in write.calls if isinstance(call, Write))
-        elif isinstance(write, Write):
-            yield write
-    if isinstance(prop.remove, Write):
-        yield prop.remove
-
-
-def _convert(prop: Prop, sent: Any, request: Mapping[str, Any]) -> list[Any]:
-    """Convert the parts of a request as the reader would, because requests and responses share shapes."""
-    convert = prop.convert
-    if isinstance(prop.serialize, Converter):
-        convert = prop.serialize
-
-    if sent is not ABSENT:
-        parts = [sent]
-    elif convert is as_is:
-        return []
-    else:
-        # The value is not where a revert would put it, so try each structure of the request.
-        parts = [part for _, part in _iter_fields(request) if isinstance(part, Mapping | list)]
-
-    values = []
-    for part in parts:
-        with suppress(AttributeError, LookupError, TypeError, ValueError):  # It has another shape.
-            values.append(convert(part))
-    return [value for value in values if sent is not ABSENT or not is_deeply_empty(value)]
-
-
-def _map_by_name(call: SdkCall, root: PropertyContext) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield (path, possible value) for each parameter that has the name of a top-level property."""
-    names = {name.lower(): name for name in root.shape.properties}
-    # Calls such as SNS `SetTopicAttributes` pass the property's name as a value.
-    attribute = str(call.request.get("AttributeName")), call.request.get("AttributeValue")
-    for field, value in (*_iter_fields(call.request), attribute):
-        if field.lower() in names and not _READ_OR_REMOVAL.match(call.operation):
-            yield (names[field.lower()],), value
-
-
-def _iter_fields(request: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-    """Yield the parameters and the fields directly below them, such as those of `Attributes`."""
-    for field, value in request.items():
-        yield field, value
-        if isinstance(value, Mapping):
-            yield from value.items()
-
-
-def _produces(differ: ResourceDiffer, prop: PropertyContext, value: Any, actual: Any) -> bool:
+def _explains_live_value(differ: ResourceDiffer, prop: PropertyContext, value: Any, actual: Any) -> bool:
     """Return whether the live value would be no finding if the template declared the call's value."""
     if value is ABSENT or actual is ABSENT:
         return is_deeply_empty(value) and is_deeply_empty(actual)
@@ -210,10 +121,19 @@ def _produces(differ: ResourceDiffer, prop: PropertyContext, value: Any, actual:
         value = value["Value"]  # EC2 wraps attribute values.
     if is_deeply_empty(value) != is_deeply_empty(actual) or not differ.matches_template(prop, value, actual):
         return False
-    # The sent fields match. Also require that nobody added a field beside them.
-    template, live = (replace_value({}, prop.path, side) for side in (value, actual))
+    return not _has_unsent_fields(differ, prop, value, actual)
+
+
+def _has_unsent_fields(differ: ResourceDiffer, prop: PropertyContext, sent: Any, actual: Any) -> bool:
+    """Return whether someone added a field to the live value, beside those that the call sent.
+
+    `find_undeclared` tells such fields from AWS defaults, but takes a whole resource. So we pass it a copy of
+    the resource that declares only the sent value.
+    """
+    template = replace_value({}, prop.path, sent)
+    live = replace_value({}, prop.path, actual)
     record = replace(differ.record, properties=template, observed=None)
-    return not any(find_undeclared(ResourceDiffer.from_record(record, template, differ.context), live))
+    return any(find_undeclared(ResourceDiffer.from_record(record, template, differ.context), live))
 
 
 def _sets_policy(call: SdkCall, value: Any) -> bool:

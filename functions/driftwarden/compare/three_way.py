@@ -2,6 +2,12 @@
 
 cdkd captures a resource's properties after each deploy, including earlier edits. If the template says 1, and
 both the capture and AWS say 9, only a comparison of all three finds the edit.
+
+`scan/resource/expected.py` calls the functions in this order:
+1. `align_template` gives the template the capture's names and formats.
+2. `drop_uncaptured_fields` removes the fields that cdkd cannot capture, so that they do not look deleted.
+3. `find_contradictions` compares the result with the capture. Later it also checks the live properties.
+4. `locate_in_both` shortens each contradicted path to one at which the capture can be corrected.
 """
 
 from __future__ import annotations
@@ -63,42 +69,6 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
     return aligned
 
 
-def find_contradictions(
-    record: ResourceState, template: Properties, actual: Properties, context: ComparisonContext
-) -> list[Path]:
-    """Return the declared paths at which `actual` differs in meaning from the resolved `template`.
-
-    Only properties that cdkd captures count, because `compare` checks the others against the template anyway.
-    An extra entry in a declared map, such as an environment variable, is a contradiction too.
-
-    Args:
-        record: The resource's state.
-        template: Template properties with dynamic references resolved.
-        actual: Captured or live properties.
-        context: The stack's account, region and other resources.
-    """
-    names = {name for name in template.keys() & record.baseline.keys() if template[name] != actual.get(name)}
-    names.update(find_removed(record, actual))
-    if not names:
-        return []
-    # Undeclared attachments and policies are left out, so that no other stack is loaded to explain them.
-    shared = {pattern[0] for pattern in get_type_rules(record.resource_type).owned_by}
-    relevant = {}
-    for name, value in actual.items():
-        if name in template or not (name in shared or is_policy(try_parse_json(value))):
-            relevant[name] = value
-
-    expected = mark_unknown_values(template)
-    result = compare(replace(record, observed=None), expected, mark_unknown_values(relevant), context)
-    paths = [
-        change.path
-        for change in result.changes
-        if not (_has_intrinsic(change.expected) or _may_be_omitted(record, change))
-    ]
-    paths += _iter_extra_entries(record, expected, actual)
-    return [path for path in paths if path[0] in names]
-
-
 def drop_uncaptured_fields(
     record: ResourceState, template: Properties, capture: Properties, live: Properties
 ) -> dict[str, Any]:
@@ -117,15 +87,35 @@ def drop_uncaptured_fields(
     for name in template.keys() & capture.keys():
         if template[name] != capture[name] and isinstance(template[name], Mapping | list):
             prop = root.get_child(name)
-            declared = dict(_iter_fields(prop, template[name]))
-            captured = dict(_iter_fields(prop, capture[name]))
-            read = dict(_iter_fields(prop, live.get(name)))
-            droppable = {pattern for pattern, is_known in declared.items() if not is_known}
-            reads_more_than_cdkd = captured.keys() < read.keys()
-            if reads_more_than_cdkd:
-                droppable.update(read)
-            kept[name] = _drop_fields(prop, template[name], droppable - captured.keys())
+            uncaptured = _find_uncaptured_fields(prop, template[name], capture[name], live.get(name))
+            kept[name] = _drop_fields(prop, template[name], uncaptured)
     return kept
+
+
+def find_contradictions(
+    record: ResourceState, template: Properties, actual: Properties, context: ComparisonContext
+) -> list[Path]:
+    """Return the declared paths at which `actual` differs in meaning from the resolved `template`.
+
+    Only properties that cdkd captures count, because `compare` checks the others against the template anyway.
+    An extra entry in a declared map, such as an environment variable, is a contradiction too.
+
+    Args:
+        record: The resource's state.
+        template: Template properties with dynamic references resolved.
+        actual: Captured or live properties.
+        context: The stack's account, region and other resources.
+    """
+    candidates = _find_candidate_properties(record, template, actual)
+    if not candidates:
+        return []
+
+    comparable = _drop_undeclared_attachments(record, template, actual)
+    expected = mark_unknown_values(template)
+    result = compare(replace(record, observed=None), expected, mark_unknown_values(comparable), context)
+    changed_paths = [change.path for change in result.changes if _is_conclusive(record, change)]
+    extra_paths = _iter_extra_entries(record, expected, actual)
+    return [path for path in (*changed_paths, *extra_paths) if path[0] in candidates]
 
 
 def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
@@ -150,6 +140,25 @@ def locate_in_both(path: Path, template: Any, capture: Any) -> Path:
     return path
 
 
+def _find_candidate_properties(record: ResourceState, template: Properties, actual: Properties) -> set[str]:
+    """Return the declared properties that are captured and not identical in `actual`, or were removed."""
+    captured = template.keys() & record.baseline.keys()
+    unequal = {name for name in captured if template[name] != actual.get(name)}
+    return unequal.union(find_removed(record, actual))
+
+
+def _drop_undeclared_attachments(
+    record: ResourceState, template: Properties, actual: Properties
+) -> dict[str, Any]:
+    """Return `actual` without undeclared attachments and policies. Explaining them loads other stacks."""
+    attachments = {pattern[0] for pattern in get_type_rules(record.resource_type).owned_by}
+    kept = {}
+    for name, value in actual.items():
+        if name in template or not (name in attachments or is_policy(try_parse_json(value))):
+            kept[name] = value
+    return kept
+
+
 def _iter_extra_entries(record: ResourceState, template: Properties, actual: Properties) -> Iterator[Path]:
     """Yield the undeclared entries of the declared maps that AWS never adds to."""
     root = get_root_context(record.resource_type)
@@ -159,6 +168,11 @@ def _iter_extra_entries(record: ResourceState, template: Properties, actual: Pro
         are_maps = isinstance(declared, Mapping) and isinstance(entries, Mapping)
         if are_maps and root.get_descendant(path).shape.is_map:
             yield from ((*path, name) for name in entries if name not in declared)
+
+
+def _is_conclusive(record: ResourceState, change: Difference) -> bool:
+    """Return whether both sides of a difference are known well enough to call it a contradiction."""
+    return not (_has_intrinsic(change.expected) or _may_be_omitted(record, change))
 
 
 def _may_be_omitted(record: ResourceState, change: Difference) -> bool:
@@ -175,6 +189,25 @@ def _has_intrinsic(value: Any) -> bool:
     """Detect an unresolved intrinsic function, which `cdkd import` can leave in the state."""
     names = (next(iter(node)) for node in iter_nodes(value) if isinstance(node, Mapping) and len(node) == 1)
     return any(name == "Ref" or name.startswith("Fn::") for name in names)
+
+
+def _find_uncaptured_fields(
+    prop: PropertyContext, declared: Any, captured: Any, live: Any
+) -> set[SchemaPath]:
+    """Return the fields of one property whose absence from the capture is no sign of an edit.
+
+    If the capture has field A and our read has A and B, we assume that cdkd does not read B. If our read has
+    only B, then B may have replaced A, so its absence from the capture still counts.
+    """
+    declared_fields = dict(_iter_fields(prop, declared))
+    captured_fields = {path for path, _ in _iter_fields(prop, captured)}
+    live_fields = {path for path, _ in _iter_fields(prop, live)}
+
+    newer_than_schema = {path for path, is_in_schema in declared_fields.items() if not is_in_schema}
+    reads_more_than_cdkd = captured_fields < live_fields
+    if reads_more_than_cdkd:
+        return (newer_than_schema | live_fields) - captured_fields
+    return newer_than_schema - captured_fields
 
 
 def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[SchemaPath, bool]]:

@@ -3,6 +3,9 @@
 A live value about which no step decided anything is "not checked".
 
 This is the output of `--why`. A decision has a verdict, and a `rule`: the sentence that gives its reason.
+
+`Verdict.is_accepted` (`accepted` in JSON) means that a value was checked and is fine, for whatever reason.
+A person's acceptance of a finding is only one such reason, and is a `suppression` here.
 """
 
 from __future__ import annotations
@@ -35,6 +38,8 @@ _REASONS_BY_CAUSE: Final = {
     GapCause.UNLISTED: "The children could not be listed",
 }
 _SCHEMA: Final = "the registry schema"
+_VALUE_RULES_ORIGIN: Final = "compare/values.py"
+"""The `Decision.origin` of the rules about single values, such as that "5" equals 5."""
 
 
 class Explanation(NamedTuple):
@@ -61,25 +66,38 @@ class Explanation(NamedTuple):
 
 def explain_result(result: ResourceScanResult) -> list[Explanation]:
     """Return the decision about each value of a resource that was scanned with `records_decisions`."""
-    found = [_explain_difference(item) for item in result.differences]
-    for gap in result.resource.gaps:
-        reason = gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)
-        found.append(Decision(gap.path, Verdict.NOT_CHECKED, f"{reason}."))
-    settled = [item.path for item in found]
-    compared = [item for item in result.decisions if not is_within(item.path, settled)]
-
-    # The other elements of a list that differs were compared without recording.
-    covered = {*settled, *(item.parent.path for item in result.differences if item.parent)}
     root = get_root_context(result.record.resource_type)
-    unchecked_paths = _iter_unchecked((), _use_declared_names(result, root), compared, covered)
-    unchecked = [Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
+    decisions = _merge(_collect_decisions(result, root))
 
     printed = {item.path: item.printed_path or result.mask_path(item) for item in result.differences}
     explanations = []
-    for decision in _merge([*found, *compared, *unchecked]):
+    for decision in decisions:
         path = printed.get(decision.path) or result.mask_path(Difference(path=decision.path))
         explanations.append(_build_explanation(format_path(path), root, decision))
     return sorted(explanations)
+
+
+def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[Decision]:
+    """Return the decisions of three sources, in order of precedence.
+
+    1. The scan's result: its differences, and its gaps (the values that it could not compare).
+    2. What the comparison rules recorded, outside the paths of 1.
+    3. "Not checked", for each remaining live value.
+    """
+    from_result = [_explain_difference(item) for item in result.differences]
+    for gap in result.resource.gaps:
+        reason = gap.reason or _REASONS_BY_CAUSE.get(gap.cause, gap.cause)
+        from_result.append(Decision(gap.path, Verdict.NOT_CHECKED, f"{reason}."))
+    result_paths = [item.path for item in from_result]
+
+    from_rules = [item for item in result.decisions if not is_within(item.path, result_paths)]
+
+    # The other elements of a list that differs have no decisions, but were compared, so we skip the list.
+    differing_lists = [item.parent.path for item in result.differences if item.parent]
+    live = _use_declared_names(result, root)
+    unchecked_paths = _iter_unchecked((), live, from_rules, skipped={*result_paths, *differing_lists})
+    unchecked = [Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
+    return [*from_result, *from_rules, *unchecked]
 
 
 def _use_declared_names(result: ResourceScanResult, root: PropertyContext) -> dict[str, Any]:
@@ -117,13 +135,14 @@ def _explain_difference(difference: Difference) -> Decision:
 
 
 def _iter_unchecked(
-    path: Path, live: Any, decisions: Sequence[Decision], covered: Collection[Path]
+    path: Path, live: Any, decisions: Sequence[Decision], skipped: Collection[Path]
 ) -> Iterator[Path]:
-    """Yield the outermost paths of a live value that no decision covers."""
-    decisions = [item for item in decisions if is_within(item.path, [path])]
-    if path in covered or any(item.covers and item.path == path for item in decisions):
+    """Yield the outermost paths of a live value that have no decision and are not in `skipped`."""
+    decisions_within = [item for item in decisions if is_within(item.path, [path])]
+    is_decided_as_whole = any(item.covers and item.path == path for item in decisions_within)
+    if path in skipped or is_decided_as_whole:
         return
-    if path and not (decisions or overlaps(path, covered)):
+    if path and not (decisions_within or overlaps(path, skipped)):
         yield path
         return
 
@@ -132,7 +151,7 @@ def _iter_unchecked(
         value = dict(enumerate(value))
     if isinstance(value, Mapping):
         for key, item in value.items():
-            yield from _iter_unchecked((*path, key), item, decisions, covered)
+            yield from _iter_unchecked((*path, key), item, decisions_within, skipped)
 
 
 def _merge(decisions: Sequence[Decision]) -> list[Decision]:
@@ -196,14 +215,23 @@ def _describe_comparison(prop: PropertyContext) -> str:
 
 
 def _locate_general_rule(prop: PropertyContext, decision: Decision) -> str:
-    """Return the `Explanation.source` for a property that declares no comparison rule of its own."""
+    """Return the `Explanation.source` for a property that declares no comparison rule of its own.
+
+    The first that applies is named:
+    1. What gave the value its kind: the schema, or else the rules for property names.
+    2. A rule about single values. It precedes the schema, because "5" equals 5 whatever the schema says.
+    3. The schema, if it says something that affects the comparison.
+    4. Any other rule that decided.
+    5. The type's declaration, where a rule would be added, or the schema if there is none.
+    """
     shape = prop.shape
     if prop.value_kind:
         if shape.is_resource_reference or shape.format:
             return _SCHEMA
         return "compare/name_rules.py"
-    by_schema = prop.read_only or prop.create_only or shape.unordered or shape.has_default()
-    if by_schema and decision.origin != "compare/values.py":
+    if decision.origin == _VALUE_RULES_ORIGIN:
+        return decision.origin
+    if prop.read_only or prop.create_only or shape.unordered or shape.has_default():
         return _SCHEMA
     if decision.origin:
         return decision.origin

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 from base64 import b64decode
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from driftwarden.aws.clients import Clients
@@ -36,8 +36,12 @@ log = logging.getLogger(__name__)
 class SecretHashes:
     """Passes the stored hashes of a stack and its relatives to the redactor, for one comparison.
 
-    Call `load` before the comparison, because it decides what is stored as plain text, and `mask_unchecked`
-    after it.
+    Call the methods in this order:
+    1. `load`, before the comparison, because it decides what is stored as plain text.
+    2. `update`, after the comparison, if a snapshot will be stored.
+    3. `mask_unchecked`, even if an earlier step failed.
+
+    A secret is "unchecked" if the redactor cannot search for it, because its hash or the key is unavailable.
     """
 
     def __init__(self, scanner: ResourceScanner, bucket: ReportBucket, key_clients: Clients) -> None:
@@ -45,21 +49,28 @@ class SecretHashes:
         self._redactor = scanner.resolver.redactor
         self._bucket = bucket
         self._clients = key_clients
-        # The lengths of the secrets that cannot be searched for. Until a snapshot is loaded, any is possible.
-        self._unchecked_lengths: set[int] = set()
-        if any(map(may_contain_secrets, scanner.state.records.values())):
-            self._unchecked_lengths.add(MIN_SECRET_LENGTH)
+        # The lengths of the secrets whose hashes were read, but whose key is unavailable.
+        self._lengths_without_key: set[int] = set()
+        # Whether there may be hashes that were not read, so that not even their lengths are known.
+        self._has_unread_hashes = any(map(may_contain_secrets, scanner.state.records.values()))
+
+    @property
+    def _has_unchecked_secrets(self) -> bool:
+        return self._has_unread_hashes or bool(self._lengths_without_key)
 
     def load(self, snapshot: StackSnapshot | None, get_key: Callable[[], bytes | None]) -> None:
         """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
-        self._unchecked_lengths = set()
+        self._has_unread_hashes = False
+        self._lengths_without_key = set()
         if snapshot and snapshot.secrets:
             # Set first, because `get_key` can raise.
-            self._unchecked_lengths = set(map(get_secret_length, snapshot.secrets))
+            self._lengths_without_key = set(map(get_secret_length, snapshot.secrets))
             if key := get_key():
                 self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
-                self._unchecked_lengths = set()
+                self._lengths_without_key = set()
+        self._load_relatives()
 
+    def _load_relatives(self) -> None:
         state = self._scanner.state
         # `sources` records what the redactor has loaded, so that each tree of stacks is read only once.
         source = ("hashes", state.ref.root)
@@ -70,8 +81,8 @@ class SecretHashes:
                 self._load_relative(StackId.from_ref(ref, self._scanner.access.clients.account_id))
         except (PublishError, StateError, *AWS_ERRORS) as error:
             log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
-            self._unchecked_lengths.add(MIN_SECRET_LENGTH)
-        if not self._unchecked_lengths:
+            self._has_unread_hashes = True
+        if not self._has_unchecked_secrets:
             self._redactor.sources.add(source)
 
     def _load_relative(self, stack: StackId) -> None:
@@ -82,18 +93,14 @@ class SecretHashes:
 
     def mask_unchecked(self, results: Sequence[ResourceScanResult]) -> None:
         """If hashes or their key were unavailable, mask each differing text that could hold a secret."""
-        if not self._unchecked_lengths:
+        if not self._has_unchecked_secrets:
             return
+        lengths = set(self._lengths_without_key)
+        if self._has_unread_hashes:
+            lengths.add(MIN_SECRET_LENGTH)  # Assume the shortest secret, which any longer text can contain.
         for result in results:
-            declared = set(iter_strings(result.record.baseline))
-            for item in result.differences:
-                keys = [key for key in item.path[1:] if isinstance(key, str)]
-                for text in {*keys, *iter_strings([item.expected, item.live])} - declared:
-                    # A path identifies its finding, so it is masked only for a text of exactly that length.
-                    is_in_path = any(text in key for key in keys)
-                    may_contain_secret = len(text) > min(self._unchecked_lengths) and not is_in_path
-                    if len(text) in self._unchecked_lengths or may_contain_secret:
-                        self._redactor.add_no_echo(text)
+            for text in _iter_possible_secrets(result, lengths):
+                self._redactor.add_no_echo(text)
 
     def update(
         self,
@@ -118,6 +125,22 @@ class SecretHashes:
                 if not set(current) <= set(stored):
                     entries = tuple(dict.fromkeys((*current, *stored)))
         return entries[:MAX_SECRET_HASHES]
+
+
+def _iter_possible_secrets(result: ResourceScanResult, secret_lengths: set[int]) -> Iterator[str]:
+    """Yield the texts of a resource's differences that are not in its baseline and could hold a secret."""
+    declared = set(iter_strings(result.record.baseline))
+    for item in result.differences:
+        path_keys = [key for key in item.path[1:] if isinstance(key, str)]
+        texts = {*path_keys, *iter_strings([item.expected, item.live])} - declared
+        yield from (text for text in texts if _could_hold_secret(text, path_keys, secret_lengths))
+
+
+def _could_hold_secret(text: str, path_keys: Sequence[str], secret_lengths: set[int]) -> bool:
+    if any(text in key for key in path_keys):
+        # A path identifies its finding, so it is masked only for a text of exactly a secret's length.
+        return len(text) in secret_lengths
+    return len(text) >= min(secret_lengths)
 
 
 def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: Any) -> bytes:

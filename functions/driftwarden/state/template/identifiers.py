@@ -48,6 +48,11 @@ IMMUTABLE_NAME: Final = re.compile(
 class ResourceIdentity:
     """The ids and attributes of one resource.
 
+    The methods are mutually recursive, because ids and attributes are built from each other: `translate`
+    calls `fill`, which calls `get_attribute` for `{attrs.Name}`. That fills the attribute's own pattern, or
+    reads it from AWS with the id from `translate`. This class detects no cycles, so a live attribute in a
+    `reader_id` must declare its own `call`, which is sent with CloudFormation's id.
+
     Args:
         record: The resource, with CloudFormation's id and no properties.
         get_property: Evaluates a top-level property. Returns ABSENT if it is not declared.
@@ -55,7 +60,7 @@ class ResourceIdentity:
         lookups: Reads live attributes.
 
     Attributes:
-        locators: The properties from which ids and read requests were built so far.
+        locators: The properties from which ids and read requests were built so far (see `_use_locator`).
     """
 
     def __init__(
@@ -86,30 +91,39 @@ class ResourceIdentity:
             error = UnknownValue(path=(), reason="CloudFormation reports no physical id")
             return replace(record, id_error=error)
 
-        pattern = spec.reader_id
-        if spec.has_reader and not uses_service:
-            pattern = ""  # The declared pattern is for the service's API, but Cloud Control is used.
-
+        # The pattern of a type with a reader is for the service's API, so it does not fit Cloud Control.
+        falls_back_to_cloud_control = spec.has_reader and not uses_service
+        uses_declared_pattern = bool(spec.reader_id) and not falls_back_to_cloud_control
         try:
-            if uses_service:
-                record = replace(record, physical_id=self.fill(pattern or "{id}"))
-                self._check_request_properties()
+            if uses_declared_pattern:
+                pattern = spec.reader_id
+            elif uses_service:
+                pattern = "{id}"
             else:
-                reader_id = self.fill(pattern or self._build_cloud_control_pattern())
-                record = replace(record, physical_id=reader_id)
+                pattern = self._build_cloud_control_pattern()
+            record = replace(record, physical_id=self.fill(pattern))
+            if uses_service:
+                self._check_request_properties()
         except ResourceMissing:
             return replace(record, is_missing=True)
         except ValueUnavailable as cause:
             return replace(record, id_error=UnknownValue(path=(), reason=str(cause), fixable=cause.fixable))
-        return replace(record, id_verified=self._is_verified(pattern))
+        return replace(record, id_verified=self._is_reader_id_certain(uses_declared_pattern))
 
-    def _is_verified(self, pattern: Pattern) -> bool:
-        """Return whether the reader's id is certainly right, so that "not found" proves a deletion."""
-        recorded_forms = list_recorded_id_forms(self.spec.name)
-        if callable(pattern):
-            return bool(recorded_forms)  # A function that translates an id knows all of its forms.
-        is_from_properties = bool(pattern) and "{id" not in pattern
-        return is_from_properties or classify_id(self.id) in recorded_forms
+    def _is_reader_id_certain(self, uses_declared_pattern: bool) -> bool:
+        """Return whether the reader's id is certainly right, so that "not found" proves a deletion.
+
+        The risk is a physical id in an unexpected form, such as an ARN in place of a name. So we trust only
+        the forms that were checked against a real stack.
+        """
+        checked_forms = list_recorded_id_forms(self.spec.name)
+        if uses_declared_pattern:
+            pattern = self.spec.reader_id
+            if callable(pattern):
+                return bool(checked_forms)  # A function handles every form, so one check is enough.
+            if "{id" not in pattern:
+                return True  # The physical id is not part of the pattern, so its form does not matter.
+        return classify_id(self.id) in checked_forms
 
     def list_arns(self) -> dict[str, str]:
         """Return the ARN attributes that need no request."""
@@ -148,7 +162,6 @@ class ResourceIdentity:
         return _PLACEHOLDER.sub(self._fill_placeholder, pattern)
 
     def _fill_placeholder(self, match: re.Match[str]) -> str:
-        self.locators.update(_PROPERTY_PLACEHOLDER.findall(match[0]))
         path, default = match.groups()
         value = self._get_placeholder_value(path)
         if value is ABSENT and default is not None:
@@ -171,15 +184,18 @@ class ResourceIdentity:
         if root == "attrs":
             return self.get_attribute(rest)
         if root == "props":
-            name, _, rest = rest.partition(".")
-            value = self._get_property(name)
-            if not isinstance(value, Mapping):
-                return value
-            return get_path(value, rest)
+            name, _, nested_path = rest.partition(".")
+            return _get_nested(self._use_locator(name), nested_path)
         return self._evaluator.parameters[_PSEUDO_PARAMETERS[root]]
 
-    def _is_declared(self, name: str) -> bool:
-        return self._get_placeholder_value(f"props.{name}") is not ABSENT
+    def _is_declared(self, path: str) -> bool:
+        name, _, nested_path = path.partition(".")
+        return _get_nested(self._get_property(name), nested_path) is not ABSENT
+
+    def _use_locator(self, name: str) -> Any:
+        """Add a top-level property to `locators`, and return its value."""
+        self.locators.add(name)
+        return self._get_property(name)
 
     def _build_cloud_control_pattern(self) -> str:
         """Fill the primary identifier from the properties, with the physical id as the one missing part."""
@@ -221,8 +237,7 @@ class ResourceIdentity:
 
         for path in (*_PROPERTY_PLACEHOLDER.findall(params), *self.spec.located_by):
             name, _, field = path.partition(".*.")
-            self.locators.add(name)
-            value = self._get_property(name)
+            value = self._use_locator(name)
             if field and isinstance(value, list):
                 value = [_get_field(item, field) for item in value]
             if has_unknown(value):
@@ -244,6 +259,12 @@ class ResourceIdentity:
         if isinstance(self._live[name], ValueUnavailable):
             raise self._live[name]
         return self._live[name]
+
+
+def _get_nested(value: Any, path: str) -> Any:
+    if isinstance(value, Mapping):
+        return get_path(value, path)
+    return value
 
 
 def _get_field(element: Any, name: str) -> Any:

@@ -36,7 +36,10 @@ def find_written_value(record: Record, declaration: ResourceType, path: Path) ->
     """
     for logged in declaration.logged_values:
         if logged.operation == get_operation_name(record) and overlaps(path, [tuple(logged.path.split("."))]):
-            return _read_logged_value(record, logged)
+            # These values are scalars, such as a rule's state, so there is no part to select.
+            if logged.resolved_field:
+                return _read_resolved_value(record, logged)
+            return _read_logged_value(record, logged, default=UNKNOWN)
 
     name = str(path[0])
     request_name = declaration.properties.get(name, Prop()).request_path.rpartition(".")[2]
@@ -46,15 +49,24 @@ def find_written_value(record: Record, declaration: ResourceType, path: Path) ->
     return ABSENT
 
 
-def _read_logged_value(record: Record, logged: LoggedValue) -> Any:
+def _read_logged_value(record: Record, logged: LoggedValue, *, default: object) -> Any:
+    """Return the operation's constant (`DisableRule` writes "DISABLED"), the logged field, or `default`."""
     value = logged.constant or get_value(record, tuple(logged.field.split(".")))
-    if not logged.resolved_field:
-        if value is ABSENT:
-            return UNKNOWN
-        return value
     if value is ABSENT:
+        return default
+    return value
+
+
+def _read_resolved_value(record: Record, logged: LoggedValue) -> Any:
+    """Return a requested value, in its full form if the response has that in `resolved_field`.
+
+    For example, `UpdateService` requests the task definition `web:7`, and the response has its ARN. The
+    response has an ARN even if the request sets no task definition, so the result is then ABSENT.
+    """
+    requested = _read_logged_value(record, logged, default=ABSENT)
+    if requested is ABSENT:
         return ABSENT
-    return get_field(record, *logged.resolved_field.split(".")) or value
+    return get_field(record, *logged.resolved_field.split(".")) or requested
 
 
 def _select(value: Any, path: Path) -> Any:
