@@ -132,3 +132,12 @@ def test_topic_needs_a_subscriber_without_chat() -> None:
     outcome = deliver(stored, list_updates(stored.record, NOW), LISTED, sender.context)
     assert outcome.lacks_subscriber
     assert not outcome.unsent
+
+
+def test_chat_is_reminded_once_while_the_topic_fails() -> None:
+    sender = MemorySender(Route.CHAT)
+    sender.failing = ("topic",)
+    stored = sender.store(make_history(make_finding(HIGH)))
+    for _ in range(2):
+        stored = deliver(stored, [OVERDUE], LISTED, sender.context).scope
+    assert [request["TopicArn"] for request in sender.published] == [sender.context.topics[Route.CHAT]]

@@ -269,3 +269,21 @@ def test_page_of_the_largest_alert_fits_in_an_sns_message(character: str) -> Non
     alert = Alarm(100 * "d", 117 * "i", URGENT_TOPIC, NOW).render_page(document)
     assert len(alert.subject) < 100
     assert alert.size - render_alert(document).size < 262_144 - MAX_BYTES
+
+
+@pytest.mark.parametrize(("unsubscribed", "states"), [((), "ALARM"), (("urgent",), "")])
+def test_pending_page_is_repeated_only_for_a_subscriber(unsubscribed: tuple[str, ...], states: str) -> None:
+    sender = MemorySender(Route.URGENT)
+    sender.unsubscribed = unsubscribed
+    sender.store(make_history(EXPOSED))
+    scope = sender.store(AccountRecord(sent=make_incident(A, is_pending=True)))
+    deliver(scope, [OPEN], RUN, sender.context)
+    assert list_states(sender) == states
+
+
+def test_received_page_needs_no_further_sns_request() -> None:
+    sender = MemorySender(Route.URGENT)
+    clients = Mock()
+    scope = sender.store(AccountRecord(sent=make_incident(A)))
+    deliver(scope, [OPEN], RUN, replace(sender.context, clients=clients))
+    assert not clients.mock_calls

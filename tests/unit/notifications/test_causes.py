@@ -1,0 +1,62 @@
+"""One row for each condition that decides the heading under which an alert shows a finding."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+import pytest
+
+from driftwarden.findings.model import SCAN_FAILURE_ID, FindingState, TrackedFinding
+from driftwarden.notifications.causes import get_cause
+from tests.support.notifications.builders import (
+    CRITICAL,
+    HIGH,
+    LOW,
+    change_finding,
+    make_finding,
+    make_update,
+)
+
+OPEN: Final = make_finding(HIGH)
+RESOLVED: Final = make_finding(CRITICAL, state=FindingState.RESOLVED)
+FAILED: Final = make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type="")
+TAG: Final = make_finding(LOW, rule="C-TEXT", path="Tags.Team")
+REOPENED_TAG: Final = change_finding(TAG, was_suppressed=True)
+
+FIELDS: Final[dict[str, tuple[TrackedFinding, str, object]]] = {
+    "critical": (make_finding(CRITICAL), "is_critical", True),
+    "high": (OPEN, "is_critical", False),
+    "end of a critical finding": (RESOLVED, "is_critical", False),
+    "kind of a failed scan": (FAILED, "kind", "failed"),
+    "topic of a failed scan": (FAILED, "topic", SCAN_FAILURE_ID),
+    "topic of a tag": (TAG, "topic", "Tags.Team"),
+    "topic of a nested property": (replace(OPEN, path="Policy.Version"), "topic", "AWS::SQS::Queue Policy"),
+    "topic of a deleted resource": (replace(OPEN, path=""), "topic", "AWS::SQS::Queue deleted"),
+    "tag": (TAG, "is_metadata", True),
+    "raised tag": (replace(TAG, level=HIGH), "is_metadata", False),
+    "another low finding": (make_finding(LOW), "is_metadata", False),
+    "tag that is no longer accepted": (REOPENED_TAG, "is_metadata", False),
+    "end of a tag that was accepted": (
+        replace(REOPENED_TAG, state=FindingState.RESOLVED),
+        "is_metadata",
+        True,
+    ),
+}
+
+
+@pytest.mark.parametrize(("finding", "name", "expected"), FIELDS.values(), ids=FIELDS)
+def test_field(finding: TrackedFinding, name: str, expected: object) -> None:
+    assert getattr(get_cause(finding), name) == expected
+
+
+def test_value_that_ended_before_its_alert_stays_critical() -> None:
+    assert get_cause(RESOLVED, is_transient=True).is_critical
+
+
+def test_ends_with_different_reasons_have_different_headings() -> None:
+    assert get_cause(RESOLVED) != get_cause(change_finding(RESOLVED, end_note="another stack declares it"))
+
+
+def test_notice_of_a_fleet_is_not_in_the_alert_of_a_stack() -> None:
+    assert not make_update("notice", stack=None).is_about_stack
