@@ -49,9 +49,6 @@ def _was_reminded(times: Mapping[str, str], interval: timedelta, situation: Situ
     """
     # Runs do not start at exact times.
     tolerance = min(timedelta(minutes=situation.interval_minutes), DAY) / 2
-    if interval <= tolerance:
-        return False
-
     for seconds, at in times.items():
         wait = interval
         if int(seconds) < interval.total_seconds():
