@@ -42,6 +42,7 @@ EXCEPTIONS: Mapping[str, str] = {
     "ecr PutImageScanningConfiguration": "no other operation sets a repository's ImageScanningConfiguration",
     "ecs TaskDefinition.inferenceAccelerators": _DECLARABLE,
     "efs CreateTags": _IAM_ACTION,
+    "eks EncryptionConfig.resources": "only the argument of `Removal` has that name",
     "firehose DestinationDescription.S3DestinationDescription": "S3DestinationConfiguration is declarable",
     "glue Job.AllocatedCapacity": _DECLARABLE,
     "glue JobRun.AllocatedCapacity": "only the job's field of that name is used",
