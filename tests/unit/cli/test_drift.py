@@ -339,6 +339,22 @@ def test_ignore_file_overrides_bucket_rules(run: CliRunner, tmp_path: Path) -> N
     assert "matches nothing" in result.err
 
 
+@pytest.mark.parametrize("flag", [[], ["--only"]], ids=["argument", "option"])
+def test_scan_of_one_finding_calls_no_rule_unused(run: CliRunner, tmp_path: Path, flag: list[str]) -> None:
+    queues = {}
+    for name in ("Queue", "Other"):
+        queues[name] = build_queue_state(create_queue(name, VisibilityTimeout="77"), VisibilityTimeout=60)
+    put_state("Shop", queues)
+    rules = tmp_path / "rules.toml"
+    rules.write_text(RULE)
+    other = json.loads(run("drift", "Shop", "--only", "Other", "--format", "jsonl").out.splitlines()[0])
+
+    result = run("drift", "Shop", *flag, other["id"], "--ignore-file", str(rules))
+
+    assert "VisibilityTimeout: 60 -> 77" in result.out
+    assert "matches nothing" not in result.err
+
+
 def test_rule_in_the_bucket_is_called_unused_only_by_a_scan_of_all_stacks(run: CliRunner) -> None:
     _create_drifted_queue()
     rule = RULE.replace("VisibilityTimeout", "DelaySeconds")

@@ -106,15 +106,15 @@ def scan_and_report(
         reports = scan_sources(sources_to_scan, progress, _select_preview(session, options, sources_to_scan))
         _write_reports(session, options, tally_reports(chain(reports, unreadable)))
 
-    _warn_about_unused_rules(session, options, rule_usage)
+    # A rule may be for a resource that a partial scan did not read.
+    if not only:
+        _warn_about_unused_rules(session, options, rule_usage)
     if options.all_stacks:
         session.out.print_line(totals.format(len(unreadable)))
     return combine_exit_codes(*exit_codes)
 
 
 def _warn_about_unused_rules(session: CommandSession, options: DriftOptions, usage: RuleUsage) -> None:
-    if options.only:
-        return
     # A stored rule may be for a stack that was not scanned. A local file is one that the user is trying.
     if options.all_stacks or options.ignore_file:
         for warning in usage.list_unused_warnings():
