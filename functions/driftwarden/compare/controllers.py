@@ -44,6 +44,7 @@ def apply_controllers(
         expected = template if is_only_in_template else baseline
         value = ControlledValue(
             record=record,
+            region=context.region,
             account_id=context.account_id,
             stack=context,
             other_stacks=ChainedLookup(context.other_stacks),

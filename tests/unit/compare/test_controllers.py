@@ -374,6 +374,16 @@ CASES = {
         CLUSTER("us-east-1", "b"),
         CLUSTER(REGION, "b"),
     ),
+    "switchover from a cluster that is declared by name": Case(
+        "RDS::GlobalCluster",
+        "SourceDBClusterIdentifier",
+        "a",
+        CLUSTER("us-east-1", "b"),
+        CLUSTER(REGION, "b"),
+    ),
+    "writer that is declared by name": Case(
+        "RDS::GlobalCluster", "SourceDBClusterIdentifier", "Orders", CLUSTER(REGION, "orders")
+    ),
     "cluster member": Case(
         DB,
         "MonitoringInterval",

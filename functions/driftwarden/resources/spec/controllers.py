@@ -32,6 +32,7 @@ class ControlledValue:
     """
 
     record: ResourceState
+    region: str
     account_id: str | None
     stack: SiblingLookup
     other_stacks: SiblingLookup

@@ -7,6 +7,7 @@ member is an instance that belongs to a cluster.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
@@ -22,6 +23,8 @@ from driftwarden.resources.spec.controllers import (
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import BUG_REPORT, UNDOCUMENTED
 from driftwarden.resources.spec.types import Prop, ResourceType
+
+_CLUSTER_ARN: Final = re.compile(r"arn:[^:]+:rds:(?P<region>[^:]+):[^:]+:cluster:(?P<name>.+)")
 
 _CLUSTER_SETTINGS: Final = {
     "AllocatedStorage": "AllocatedStorage",
@@ -159,13 +162,19 @@ def resolve_replication_source(value: ControlledValue) -> Any:
 
 
 def _is_current_writer(value: ControlledValue) -> bool:
-    """Match a source cluster in another region. AWS reports the writer, which a switchover changes."""
-    old = str(value.expected).split(":")
-    new = str(value.actual).split(":")
-    # An ARN is `arn:aws:rds:REGION:ACCOUNT:cluster:NAME`. A plain name has neither segment.
-    is_cluster_arn = new[5:6] == ["cluster"]
-    is_other_region = old[3:4] != new[3:4]
-    return is_cluster_arn and is_other_region
+    """Match a source cluster in another region. AWS reports the writer's ARN, which a switchover changes."""
+    writer = _CLUSTER_ARN.fullmatch(str(value.actual))
+    if not writer:
+        return False
+    if value.expected in (ABSENT, ""):
+        # The global cluster was created empty, and a cluster joined it.
+        return True
+    if source := _CLUSTER_ARN.fullmatch(str(value.expected)):
+        return writer["region"] != source["region"]
+
+    # A plain name refers to a cluster in the stack's region.
+    is_source = writer["name"].lower() == str(value.expected).lower()
+    return is_source or writer["region"] != value.region
 
 
 def build_global_cluster_type(name: str) -> ResourceType:
