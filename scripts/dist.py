@@ -18,8 +18,8 @@ from infra.template.build import write_template
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
-MAX_WHEEL_BYTES: Final = 4_000_000
-"""Catches files that are packaged by mistake. Half of the wheel is AWS's schemas and IAM access levels."""
+MAX_WHEEL_BYTES: Final = 4_500_000
+"""Catches files that are packaged by mistake. The code takes about 2 MB, and the data from AWS 1.7 MB."""
 _REVEAL_TYPE_PROGRAM: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
