@@ -1,9 +1,6 @@
 """Decide whether a value is equivalent to a missing one.
 
 For example, a template declares `FifoQueue: false`, and SQS returns no such attribute. That is not drift.
-
-`comparator.observed` is True if the expected values were read from AWS after a deploy (captured), and False
-if they come from the template.
 """
 
 from __future__ import annotations
@@ -40,7 +37,7 @@ def is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext, 
     if _is_uncovered(comparator, prop):
         return True
     # AWS never returns some template values. It did return a captured value, so its loss counts.
-    if not comparator.observed:
+    if not comparator.baseline_read_from_aws:
         if _may_be_omitted(prop):
             return True
         if _is_false_flag(prop, expected) or _is_reset_value(prop, expected):
@@ -54,7 +51,7 @@ def is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext, 
 @trace_rule("The read does not cover this property.", Verdict.NOT_CHECKED)
 def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
     # A captured value shows that AWS returns the field, even if the schema lacks it.
-    return prop.is_unread or (prop.is_unknown_field and not comparator.observed)
+    return prop.is_unread or (prop.is_unknown_field and not comparator.baseline_read_from_aws)
 
 
 @trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)
@@ -70,12 +67,12 @@ def _is_false_flag(prop: PropertyContext, expected: Any) -> bool:
     disabled = expected is False or (
         prop.shape.json_types == ("boolean",) and str(expected).lower() == "false"
     )
-    return disabled and prop.get_default(resource={}) not in (True, "true")
+    return disabled and prop.get_initial_value() not in (True, "true")
 
 
 @trace_rule("AWS omits the declared value, which is the default or clears the setting.", Verdict.DEFAULT)
 def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
-    known = (prop.get_default(), prop.declaration.reset_value)
+    known = (prop.get_default(), prop.spec.reset_value)
     return any(
         value is not ABSENT and stringify_scalar(value) == stringify_scalar(expected) for value in known
     )
@@ -87,7 +84,9 @@ def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
 def is_required_scalar(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` is a scalar that the schema requires."""
     is_scalar = not isinstance(expected, Mapping | list)
-    return is_scalar and not comparator.observed and not prop.is_free_form and prop.shape.required
+    return (
+        is_scalar and not comparator.baseline_read_from_aws and not prop.is_free_form and prop.shape.required
+    )
 
 
 @trace_rule("The object is disabled, or contains only defaults and write-only values.")

@@ -57,7 +57,7 @@ def compare(
     differ = ResourceDiffer.from_record(record, baseline, context)
     own = apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
     if own != result:
-        own = replace(own, within_stack=result)
+        own = replace(own, with_foreign_values=result)
     rules = differ.root.rules
     if rules.controlled_by or rules.autoscaled_by:
         return _mark_awaiting_deployment(differ, live, result, own)
@@ -132,7 +132,7 @@ def _diff_baseline(
         if actual is ABSENT:
             actual = get_alternate_value(differ.root, key, expected, live)
 
-        is_only_captured = differ.observed and key not in differ.record.properties
+        is_only_captured = differ.baseline_read_from_aws and key not in differ.record.properties
         # It was neither declared nor set at the deploy, so a value here is an addition.
         if is_only_captured and is_empty(expected):
             undeclared.extend(diff_undeclared(differ, differ.root.get_child(key), expected, actual))
@@ -148,8 +148,8 @@ def _diff_baseline(
 
 def _diff_uncaptured(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
     """Compare the declared properties that an observed baseline lacks with their template values."""
-    # If AWS lacks one too, it counts only if cdkd never captures it (`rules.uncaptured`).
-    comparable = {*live, *differ.root.rules.uncaptured} - differ.baseline.keys()
+    # If AWS lacks one too, it counts only if cdkd never captures it (`rules.never_captured`).
+    comparable = {*live, *differ.root.rules.never_captured} - differ.baseline.keys()
     for key in differ.record.properties:
         if key in comparable:
             template = mark_unknown_values(differ.record.properties)

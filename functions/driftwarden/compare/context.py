@@ -50,9 +50,9 @@ class ComparisonResult:
     Attributes:
         changes: Values that drifted from the baseline.
         undeclared: Values that were neither declared in the template nor observed after the deployment.
-        within_stack: The result before the values of other stacks were excluded, if that changed it.
+        with_foreign_values: The result before the values of other stacks were excluded, if that changed it.
     """
 
     changes: tuple[Difference, ...] = ()
     undeclared: tuple[Difference, ...] = ()
-    within_stack: ComparisonResult | None = field(default=None, compare=False)
+    with_foreign_values: ComparisonResult | None = field(default=None, compare=False)

@@ -165,8 +165,8 @@ def _group_fields(declared: _Values) -> Mapping[str, _Values]:
 def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Properties]) -> list[Any]:
     """Return a field's live values, under any of its names. Readers fill in empty write-only values."""
     names = [name, str(prop.path[-1])]
-    if len(prop.schema_path) == 1 and name in prop.rules.alternates:
-        names.append(prop.rules.alternates[name])
+    if len(prop.schema_path) == 1 and name in prop.rules.alternate_names:
+        names.append(prop.rules.alternate_names[name])
 
     returned = []
     for item in objects:
@@ -181,10 +181,10 @@ def _list_returned(prop: PropertyContext, name: str, objects: Sequence[Propertie
 
 def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
     """Return why the read cannot return a property, or "" if it can or another property stands for it."""
-    if prop.schema_path[0] in prop.rules.substitutions.values() or prop.declaration.successor:
+    if prop.schema_path[0] in prop.rules.substitutions.values() or prop.spec.successor:
         return ""
     if prop.never_read_back:
-        return prop.declaration.unreadable_reason or WRITE_ONLY_REASON
+        return prop.spec.unreadable_reason or WRITE_ONLY_REASON
     is_unknown = prop.is_unknown_field and not is_declared(record.observed, prop.schema_path)
     if prop.is_unread or is_unknown:
         return UNSUPPORTED_REASON
@@ -196,7 +196,7 @@ def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: 
 
     For example, AWS omits a flag that is false, or a value that is the default.
     """
-    declaration = prop.declaration
+    declaration = prop.spec
     # These values are compared in a converted form, or as a part of another property.
     if (
         declaration.successor
@@ -226,7 +226,7 @@ def find_removed(record: ResourceState, live: Properties) -> list[str]:
     root = get_record_context(record)
     removed = []
     for name, value in record.properties.items():
-        if name in live or name in root.rules.uncaptured or root.rules.alternates.get(name) in live:
+        if name in live or name in root.rules.never_captured or root.rules.alternate_names.get(name) in live:
             continue
         if _is_removable(root.get_child(name), value):
             removed.append(name)
@@ -238,10 +238,10 @@ def _is_removable(prop: PropertyContext, value: Any) -> bool:
     rules = prop.rules
     if prop.shape.required or _is_false_or_empty(value):
         return False
-    if prop.name in rules.uncaptured or prop.is_resource_tags or is_policy(try_parse_json(value)):
+    if prop.name in rules.never_captured or prop.is_resource_tags or is_policy(try_parse_json(value)):
         # `service_readable` is empty for Cloud Control, which is assumed to return all of these.
         return prop.name in rules.service_readable or not rules.service_readable
-    return prop.name in rules.service_readable and prop.declaration.never_defaulted
+    return prop.name in rules.service_readable and prop.spec.never_defaulted
 
 
 def is_deeply_empty(value: Any) -> bool:

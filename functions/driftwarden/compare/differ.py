@@ -1,12 +1,10 @@
-"""Recursive diff of a resource's baseline and live properties.
+"""Walk a resource's expected properties (the baseline) beside its live ones, and yield the differences.
 
-Terms:
-- Baseline: the expected properties. If `observed`, they were read from AWS after a deploy (captured).
-  Otherwise they are the template's.
-- Sibling: another resource of the stack, such as an ingress rule that adds to a security group.
-- ABSENT is a missing value. UNKNOWN could not be resolved.
+For example, `{"Logging": {"Level": "INFO", "Days": "7"}}` and `{"Logging": {"Level": "OFF", "Days": 7}}`
+differ only at `Logging.Level`.
 
-`@trace_rule` records its text as the explanation of a match. It does not change the result.
+ABSENT is a missing value, and UNKNOWN one that could not be resolved. `@trace_rule` records the reason for a
+match for the `explain` command, and does not change the result.
 """
 
 from __future__ import annotations
@@ -63,7 +61,7 @@ class ResourceDiffer:
     context: ComparisonContext
     root: PropertyContext
     values: ValueComparator
-    observed: bool
+    baseline_read_from_aws: bool
     template: TemplateView
     element: Any = None
     """The baseline list element that is being compared, if any."""
@@ -73,14 +71,16 @@ class ResourceDiffer:
         cls, record: ResourceState, baseline: Mapping[str, Any], context: ComparisonContext
     ) -> ResourceDiffer:
         """Create a differ for a resource. `baseline` is `record.baseline` with references resolved."""
-        observed = record.observed is not None
+        baseline_read_from_aws = record.observed is not None
         return cls(
             record=record,
             baseline=baseline,
             context=context,
             root=get_record_context(record),
-            values=ValueComparator(record=record, context=context, observed=observed),
-            observed=observed,
+            values=ValueComparator(
+                record=record, context=context, baseline_read_from_aws=baseline_read_from_aws
+            ),
+            baseline_read_from_aws=baseline_read_from_aws,
             template=TemplateView(record.properties),
         )
 
@@ -92,14 +92,21 @@ class ResourceDiffer:
     @property
     def template_differ(self) -> ResourceDiffer:
         """A copy of this differ that applies the rules for a template baseline."""
-        if not self.observed:
+        if not self.baseline_read_from_aws:
             return self
-        return replace(self, observed=False, values=replace(self.values, observed=False))
+        return replace(
+            self, baseline_read_from_aws=False, values=replace(self.values, baseline_read_from_aws=False)
+        )
 
     def _has_template_value(self, prop: PropertyContext, expected: Any) -> bool:
         """Return whether the scan replaced this captured value with the template's."""
         paths = self.record.template_paths
-        return bool(paths) and self.observed and expected is not ABSENT and is_within(prop.path, paths)
+        return (
+            bool(paths)
+            and self.baseline_read_from_aws
+            and expected is not ABSENT
+            and is_within(prop.path, paths)
+        )
 
     def diff_property(self, key: str, expected: Any, actual: Any) -> tuple[Difference, ...]:
         """Diff one top-level property, ignoring values set by other resources of the stack."""
@@ -110,7 +117,7 @@ class ResourceDiffer:
 
     @trace_rule("The name is the recorded physical name, or the declared name with the stack's prefix.")
     def _is_physical_name(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
-        if self.observed or not (isinstance(expected, str) and isinstance(actual, str)):
+        if self.baseline_read_from_aws or not (isinstance(expected, str) and isinstance(actual, str)):
             return False
         return is_physical_name(prop, expected, actual, self.record.physical_id, self.context.stack)
 
@@ -139,7 +146,7 @@ class ResourceDiffer:
         if self.is_aws_managed(prop, expected):
             return
 
-        if expected is ABSENT and self.observed and not _is_omitted(prop, actual):
+        if expected is ABSENT and self.baseline_read_from_aws and not _is_omitted(prop, actual):
             declared = self.template.get_value(prop)
             if declared is not ABSENT:
                 yield from self._diff_uncaptured_field(prop, declared, actual)
@@ -153,7 +160,7 @@ class ResourceDiffer:
         if was_removed:
             is_explained = self._may_be_missing(prop, expected)
         elif was_added:
-            is_left_to_aws = expected is None and not self.observed
+            is_left_to_aws = expected is None and not self.baseline_read_from_aws
             is_explained = is_left_to_aws or self._is_expected_addition(prop, actual)
         else:
             nested_differences = self._diff_present_values(prop, expected, actual)
@@ -186,7 +193,7 @@ class ResourceDiffer:
 
     @trace_rule("AWS upgraded the version within the range that the template declares.")
     def _is_within_declared_version(self, prop: PropertyContext, actual: Any) -> bool:
-        if not (self.observed and prop.allows_version_prefix):
+        if not (self.baseline_read_from_aws and prop.allows_version_prefix):
             return False
         declared = self.template.get_value(prop)
         return isinstance(declared, str) and isinstance(actual, str) and is_version_prefix(declared, actual)
@@ -195,7 +202,7 @@ class ResourceDiffer:
     def is_aws_managed(self, prop: PropertyContext, expected: Any) -> bool:
         if not prop.is_written_by_aws:
             return False
-        if self.observed:
+        if self.baseline_read_from_aws:
             return not is_declared(self.record.properties, prop.schema_path)
         return expected is ABSENT
 
@@ -205,7 +212,7 @@ class ResourceDiffer:
         """Return the nested differences of two values, or None if they differ as a whole."""
         if self.values.is_equivalent(prop, expected, actual):
             return ()
-        if expected == [] and not self.observed and self.matches_default(prop, actual):
+        if expected == [] and not self.baseline_read_from_aws and self.matches_default(prop, actual):
             return ()
 
         if isinstance(expected, Mapping) and isinstance(actual, Mapping):
@@ -238,7 +245,9 @@ class ResourceDiffer:
         is_equivalent = trace_elements(
             self._build_element_comparator(prop, expected), prop.path, expected, actual
         )
-        rules = ListComparator(prop=prop, observed=self.observed, is_equivalent=is_equivalent)
+        rules = ListComparator(
+            prop=prop, baseline_read_from_aws=self.baseline_read_from_aws, is_equivalent=is_equivalent
+        )
         declared = self.template.get_value(prop)
         if rules.are_equivalent(expected, actual, declared):
             return True
@@ -264,7 +273,7 @@ class ResourceDiffer:
 
     def narrow_to_element(self, prop: PropertyContext, index: int, item: Any) -> ResourceDiffer:
         """Return a differ whose template is the declaration of one observed list element."""
-        if not self.observed:
+        if not self.baseline_read_from_aws:
             return replace(self, element=item)
 
         def matches(declared: Any) -> bool:
@@ -289,15 +298,17 @@ class ResourceDiffer:
             return iter([Difference(path=prop.path, expected=expected, live=actual)])
 
         live_fields = flatten_api_fields(prop, actual)
-        expected_fields = normalize_expected_fields(prop, expected, live_fields, observed=self.observed)
+        expected_fields = normalize_expected_fields(
+            prop, expected, live_fields, baseline_read_from_aws=self.baseline_read_from_aws
+        )
         is_disabled = not prop.is_free_form and are_both_disabled(prop, expected_fields, live_fields)
-        if is_disabled and not self.observed:
+        if is_disabled and not self.baseline_read_from_aws:
             # AWS may omit the declared settings of a disabled feature.
             returned_fields = {key: value for key, value in expected_fields.items() if key in live_fields}
             return self._diff_fields(prop, returned_fields, live_fields, include_added=False)
 
         # Added live keys count only if the baseline is complete: a capture, or a user-written document.
-        include_added = (self.observed or prop.aws_adds_no_keys) and not is_disabled
+        include_added = (self.baseline_read_from_aws or prop.aws_adds_no_keys) and not is_disabled
         return self._diff_fields(prop, expected_fields, live_fields, include_added=include_added)
 
     def _diff_fields(
@@ -311,7 +322,7 @@ class ResourceDiffer:
                 live_key = prop.get_schema_name(key)
             compared_keys.add(live_key)
             child = prop.get_child(live_key)
-            if self.observed and live_key != key and live_key not in actual:
+            if self.baseline_read_from_aws and live_key != key and live_key not in actual:
                 # Report a removed field under its captured spelling, which a restored value has too.
                 child = replace(child, path=(*prop.path, key))
             yield from self.diff_field(child, expected, value, actual.get(live_key, ABSENT))
@@ -344,12 +355,14 @@ class ResourceDiffer:
     def _is_normalized_by_service(
         self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any
     ) -> bool:
-        if prop.declaration.normalize is not None:
+        if prop.spec.normalize is not None:
             return matches_normalized(
-                prop, prop.declaration.normalize, parent, actual, observed=self.observed
+                prop, prop.spec.normalize, parent, actual, baseline_read_from_aws=self.baseline_read_from_aws
             )
         # An observed value has already been transformed.
-        return not self.observed and matches_schema_transform(prop, parent, self.baseline, actual)
+        return not self.baseline_read_from_aws and matches_schema_transform(
+            prop, parent, self.baseline, actual
+        )
 
     def _is_confirmed_absent(self, prop: PropertyContext, actual: Any) -> bool:
         """Return whether a value was removed, although its expected content (a secret, say) is UNKNOWN."""
@@ -360,7 +373,7 @@ class ResourceDiffer:
 
     def matches_default(self, prop: PropertyContext, actual: Any) -> bool:
         """Return whether a live value is the property's default, in any equivalent format."""
-        default = prop.get_default(resource={})
+        default = prop.get_initial_value()
         return (
             default is not ABSENT and not is_deeply_empty(default) and self.is_default(prop, default, actual)
         )
@@ -372,13 +385,15 @@ class ResourceDiffer:
 
     @trace_rule("The added value is declared, or was set by another resource of the stack.")
     def _is_expected_addition(self, prop: PropertyContext, actual: Any) -> bool:
-        if is_unset(self.values, prop, actual) or (self.observed and is_inactive_setting(prop, actual)):
+        if is_unset(self.values, prop, actual) or (
+            self.baseline_read_from_aws and is_inactive_setting(prop, actual)
+        ):
             return True
         if self.matches_default(prop, actual):
             return True
         if not is_empty(actual) and self.remove_sibling_values(prop, [], actual) in ([], {}):
             return True
-        if not self.observed:
+        if not self.baseline_read_from_aws:
             return False
         declared = self.template.get_value(prop)
         return declared is not ABSENT and self.matches_template(prop, mark_unknown_values(declared), actual)

@@ -24,12 +24,12 @@ def get_property(resource_type: str, path: Path) -> PropertyContext:
 
 def has_elements(prop: PropertyContext) -> bool:
     """Return whether the elements of a property have paths of their own."""
-    return prop.declaration.element_key is not None or has_pairs(prop)
+    return prop.spec.element_key is not None or has_pairs(prop)
 
 
 def has_pairs(prop: PropertyContext) -> bool:
     """Return whether a property holds the resource's tags or attributes."""
-    return prop.is_list and (prop.is_resource_tags or prop.declared_kind is ComparisonKind.ATTRIBUTES)
+    return prop.is_named_property and (prop.is_resource_tags or prop.spec.kind is ComparisonKind.ATTRIBUTES)
 
 
 def is_list_element(prop: PropertyContext, value: Any) -> bool:
@@ -41,7 +41,7 @@ def is_list_element(prop: PropertyContext, value: Any) -> bool:
 
 def get_element_key(prop: PropertyContext, element: Any) -> str | None:
     """Return the key of a list element, or None if it has none. Unknown parts of a key are `***`."""
-    get_key = prop.declaration.element_key or get_element_name
+    get_key = prop.spec.element_key or get_element_name
     return get_key(to_plain_text(element))
 
 

@@ -27,14 +27,10 @@ ID_LIST_FORMATS = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListComparator:
-    """Compares two lists of one property, using `is_equivalent` for their elements.
-
-    `observed` is True if the expected values were read from AWS after a deploy (captured), and False if they
-    come from the template.
-    """
+    """Compares two lists of one property, using `is_equivalent` for their elements."""
 
     prop: PropertyContext
-    observed: bool
+    baseline_read_from_aws: bool
     is_equivalent: Callable[[PropertyContext, Any, Any], bool]
 
     @trace_rule("Each expected element matches a live one.", covers=False)
@@ -48,7 +44,7 @@ class ListComparator:
         expected = [item for item in expected if item is not None]
         actual = [item for item in actual if item is not None]
 
-        rule = self.prop.declared_kind
+        rule = self.prop.spec.kind
         if rule is ComparisonKind.ATTRIBUTES:
             return self._match_attributes(expected, actual, declared)
         if isinstance(rule, KeyedList):
@@ -56,7 +52,7 @@ class ListComparator:
         if rule is ComparisonKind.AT_LEAST:
             missing, extra = find_unmatched(expected, actual, self._is_same_element)
             # AWS adds elements to a template's list. A capture has those, so it allows only disabled extras.
-            return not missing and (not self.observed or all(map(_is_disabled_element, extra)))
+            return not missing and (not self.baseline_read_from_aws or all(map(_is_disabled_element, extra)))
         if self.prop.is_header_list:
             return self._match_headers(expected, actual)
         is_set = self.prop.is_filter_map_entry or self._is_set(expected, actual)
@@ -83,7 +79,7 @@ class ListComparator:
         """
         shape = self.prop.shape
         name = self.prop.list_name
-        if not self.prop.is_list or name in name_rules.ORDERED_LISTS:
+        if not self.prop.is_named_property or name in name_rules.ORDERED_LISTS:
             return False
         if self.prop.has_unordered_lists:
             return self.prop.path[-1] not in name_rules.ORDERED_OPERATORS

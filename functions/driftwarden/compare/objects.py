@@ -1,8 +1,4 @@
-"""Rules that apply to an object, tag map or policy as a whole, before its fields are compared.
-
-`prop.rules.successors` maps a field's path to a function that returns the fields that replace it. It serves
-fields that only the API has, and deprecated fields that only templates have.
-"""
+"""Rules that apply to an object, tag map or policy as a whole, before its fields are compared."""
 
 from __future__ import annotations
 
@@ -26,7 +22,7 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
     For example, S3 nests a lifecycle rule's conditions: `{Filter: {Prefix: logs}}` becomes `{Prefix: logs}`.
     """
     for key in value.keys() - prop.shape.properties.keys():
-        convert = prop.rules.successors.get((*prop.schema_path, key))
+        convert = prop.rules.field_converters.get((*prop.schema_path, key))
         if convert and isinstance(value[key], Mapping):
             other_fields = {name: item for name, item in value.items() if name != key}
             value = {**other_fields, **convert(value[key])}
@@ -34,11 +30,11 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
 
 
 def normalize_expected_fields(
-    prop: PropertyContext, expected: Properties, actual: Properties, *, observed: bool
+    prop: PropertyContext, expected: Properties, actual: Properties, *, baseline_read_from_aws: bool
 ) -> Properties:
     """Return the expected fields under the names that the flattened live object `actual` uses."""
     flattened = flatten_api_fields(prop, expected)
-    if observed:
+    if baseline_read_from_aws:
         return flattened
     return _replace_deprecated_fields(prop, flattened, actual)
 
@@ -52,7 +48,7 @@ def _replace_deprecated_fields(prop: PropertyContext, expected: Properties, actu
     deprecated = set()
     replacements: dict[str, Any] = {}
     for key, value in expected.items():
-        convert = prop.rules.successors.get((*prop.schema_path, key))
+        convert = prop.rules.field_converters.get((*prop.schema_path, key))
         if convert and is_empty(actual.get(key)):
             deprecated.add(key)
             replacements.update(convert(value))
@@ -72,7 +68,7 @@ def is_new_field(prop: PropertyContext, name: str, schema_date: date) -> bool:
     has_fixed_fields = bool(prop.shape.properties) and not (prop.is_free_form or prop.aws_adds_no_keys)
     if not has_fixed_fields or was_path_known(prop.rules.schema.name, path, schema_date):
         return False
-    is_known_api_field = path[-1] not in prop.shape.properties and path in prop.rules.declarations
+    is_known_api_field = path[-1] not in prop.shape.properties and path in prop.rules.property_specs
     return not is_known_api_field
 
 

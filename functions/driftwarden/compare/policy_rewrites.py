@@ -20,7 +20,7 @@ def build_policy_context(
     context: ComparisonContext,
     aliases: dict[str, str],
     *,
-    observed: bool,
+    baseline_read_from_aws: bool,
 ) -> PolicyContext:
     """Return the rewrites to allow for when a live policy is compared with `expected`.
 
@@ -29,7 +29,7 @@ def build_policy_context(
         record: The resource that has the policy.
         context: Gives the resource's region and account.
         aliases: The result of `get_principal_aliases`.
-        observed: Whether `expected` was read from AWS, and so already has any generated statement ids.
+        baseline_read_from_aws: If true, `expected` already has any generated statement ids.
     """
     resource_arn = None
     if any(map(omits_resource, get_statements(expected))):
@@ -39,7 +39,7 @@ def build_policy_context(
         aliases=aliases,
         api_arn_prefix=_compile_api_arn_prefix(record, context),
         resource_arn=resource_arn,
-        ignore_numeric_sids=has_no_sids and not observed,
+        ignore_numeric_sids=has_no_sids and not baseline_read_from_aws,
         has_unknown_lists=any(value.may_be_list for value in record.unknown_values),
     )
 

@@ -3,9 +3,8 @@
 Start at a type's root, and descend as the value does. For example, the rules for the name of an inline policy
 are `get_root_context("AWS::IAM::Role").get_child("Policies").element.get_child("PolicyName")`.
 
-Rules come from the *declaration* (our own facts about the type), the registry schema (`shape`), and the
-property's name (`name_rules`). *Defined children* are child resources that are compared as a property of
-their parent.
+Rules come from Driftwarden's hand-written `spec`, the registry schema (`shape`), and the property's name
+(`name_rules`).
 """
 
 from __future__ import annotations
@@ -19,12 +18,13 @@ from driftwarden.compare.type_rules import TypeRules, get_type_rules
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.schema import SchemaPath, Shape
-from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
+from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_tag_property
 from driftwarden.resources.spec.types import Prop
 
 WILDCARD: Final = "*"
-_NO_DECLARATION: Final = Prop()
+_EMPTY_SPEC: Final = Prop()
+_NO_PROPERTIES: Final[Properties] = {}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,10 +39,10 @@ class PropertyContext:
         is_free_form: True for a key that the schema does not name, as in a map of environment variables or
             in a document. Its name then implies no rule, and strings are compared exactly.
         has_exact_types: True within documents that AWS stores verbatim, where 5 differs from "5".
-        aws_adds_no_keys: True within user-written documents and defined children, where an extra key is
+        aws_adds_no_keys: True within user-written documents and child resources, where an extra key is
             an edit.
-        has_unordered_lists: True within event patterns, filter policies and defined children.
-        is_unknown_field: True within a field that neither the bundled schema nor the declaration has.
+        has_unordered_lists: True within event patterns, filter policies and child resources.
+        is_unknown_field: True within a field that neither the bundled schema nor the spec has.
     """
 
     rules: TypeRules
@@ -75,8 +75,8 @@ class PropertyContext:
         step = WILDCARD if free_map else name
         schema_path = (*self.schema_path, step)
         has_fixed_fields = not self.schema_path or (bool(self.shape.properties) and not self.aws_adds_no_keys)
-        is_declared = schema_path in self.rules.declarations or schema_path[0] in self.rules.defined_children
-        is_unknown_field = has_fixed_fields and not (in_schema or free_map or is_declared)
+        in_spec = schema_path in self.rules.property_specs or schema_path[0] in self.rules.defined_children
+        is_unknown_field = has_fixed_fields and not (in_schema or free_map or in_spec)
         child = replace(
             self,
             path=(*self.path, name),
@@ -134,7 +134,7 @@ class PropertyContext:
     def is_document(self) -> bool:
         """Whether the property contains a JSON document."""
         return (
-            self.declared_kind is ComparisonKind.JSON
+            self.spec.kind is ComparisonKind.JSON
             or self.shape.format == "json"
             or self.accepts_object_or_string
         )
@@ -195,21 +195,17 @@ class PropertyContext:
         )
 
     @cached_property
-    def declared_kind(self) -> ComparisonMode | None:
-        return self.declaration.kind
-
-    @cached_property
     def is_verbatim_text(self) -> bool:
         """Whether AWS stores this string verbatim, so that it must match exactly."""
-        return self.declared_kind is ComparisonKind.TEXT or (
-            self.declared_kind is None and name_rules.OPAQUE.search(self.name) is not None
+        return self.spec.kind is ComparisonKind.TEXT or (
+            self.spec.kind is None and name_rules.OPAQUE.search(self.name) is not None
         )
 
     @cached_property
     def value_kind(self) -> ComparisonKind | None:
-        """The kind of string, from the declaration, the schema or the name. None for a plain string."""
-        if isinstance(self.declared_kind, ComparisonKind):
-            return self.declared_kind
+        """The kind of string, from the spec, the schema or the name. None for a plain string."""
+        if isinstance(self.spec.kind, ComparisonKind):
+            return self.spec.kind
         if self.is_free_form or self.is_verbatim_text:
             return None
         if self.shape.is_resource_reference:
@@ -220,8 +216,8 @@ class PropertyContext:
         return _infer_kind(dotted_path)
 
     @property
-    def is_list(self) -> bool:
-        """Whether list rules apply here. False for list elements, which do not inherit the list's rules."""
+    def is_named_property(self) -> bool:
+        """False for a list element or map entry, which shares its parent's `name` but not its rules."""
         return self.schema_path[-1:] != (WILDCARD,)
 
     @cached_property
@@ -237,7 +233,7 @@ class PropertyContext:
     @property
     def allows_version_prefix(self) -> bool:
         """Whether this is a version of which the template may declare only a prefix."""
-        return self.declared_kind is ComparisonKind.VERSION or self.name.endswith("EngineVersion")
+        return self.spec.kind is ComparisonKind.VERSION or self.name.endswith("EngineVersion")
 
     @cached_property
     def case_insensitive(self) -> bool:
@@ -277,7 +273,7 @@ class PropertyContext:
     def is_unread(self) -> bool:
         """Whether the service reader lacks this property or an ancestor, even if AWS returns it."""
         is_covered = self.rules.covered is None or self.rules.covered.issuperset(self.schema_path[:1])
-        return not is_covered or is_within(self.schema_path, self.rules.unread)
+        return not is_covered or is_within(self.schema_path, self.rules.newer_than_reader)
 
     @cached_property
     def never_read_back(self) -> bool:
@@ -289,37 +285,28 @@ class PropertyContext:
             is_within(self.schema_path, self.rules.never_read_back) and not is_supplemented
         )
 
-    @property
-    def declaration(self) -> Prop:
-        """What the resource type declares about this property. Empty for most properties."""
-        return self.rules.declarations.get(self.schema_path, _NO_DECLARATION)
+    @cached_property
+    def spec(self) -> Prop:
+        """Driftwarden's hand-written rules for this property. Empty for most properties."""
+        return self.rules.property_specs.get(self.schema_path, _EMPTY_SPEC)
 
-    def get_default(self, parent: Properties | None = None, resource: Properties | None = None) -> Any:
-        """Return the value that the property has if a template omits it.
+    def get_default(self, parent: Properties | None = None) -> Any:
+        """Return the value that means the same as omitting the property.
 
-        The type's declaration takes precedence over the schema's description and its `default` keyword.
+        The spec takes precedence over the schema's description and its `default` keyword.
 
         Args:
-            parent: The object that contains the property. Without it, a default that depends on its other
-                fields is not known.
-            resource: The resource's properties. Pass them to include a value that the service sets at
-                creation (`Prop.initial_value`). Unlike other defaults, it differs from a missing value.
+            parent: The object that contains the property, if known. Some defaults depend on its fields.
 
         Returns:
             The default, ABSENT if none is known, or UNKNOWN if the service chooses a value.
         """
-        declared = self.declaration
-        if callable(declared.default):
+        if callable(self.spec.default):
             if parent is None:
                 return ABSENT
-            return declared.default(parent)
-        if declared.initial_value is not ABSENT and resource is not None:
-            initial = declared.initial_value
-            if not callable(initial):
-                return initial
-            return initial(resource)
-        if declared.has_default:
-            return declared.default
+            return self.spec.default(parent)
+        if self.spec.has_default:
+            return self.spec.default
 
         if self.is_free_form:
             return ABSENT
@@ -329,23 +316,37 @@ class PropertyContext:
             return self.shape.default
         return ABSENT
 
-    def is_default(
-        self, value: Any, parent: Properties | None = None, resource: Properties | None = None
-    ) -> bool:
-        """Return whether a value equals the default. See `get_default` for the arguments."""
-        return value is not ABSENT and bool(self.get_default(parent, resource) == value)
+    def get_initial_value(
+        self, parent: Properties | None = None, resource: Properties | None = _NO_PROPERTIES
+    ) -> Any:
+        """Return the value that a new resource has if its template omits the property.
+
+        This is the result of `get_default`, unless the service sets a value at creation that differs from a
+        missing one. That value can depend on the other properties of the `resource`. A resource that was
+        not read (None) gets the default.
+        """
+        initial = self.spec.initial_value
+        if initial is ABSENT or resource is None or callable(self.spec.default):
+            return self.get_default(parent)
+        if callable(initial):
+            return initial(resource)
+        return initial
+
+    def is_default(self, value: Any, parent: Properties | None = None) -> bool:
+        """Return whether a value equals the result of `get_default`."""
+        return value is not ABSENT and bool(self.get_default(parent) == value)
 
     @property
     def has_applicable_default(self) -> bool:
         """Whether the default explains an undeclared value that equals it.
 
-        Another value proves an edit only if the type declares the default. Schemas omit conditions: a
+        Another value proves an edit only if the spec gives the default. Schemas omit conditions: a
         database keeps backups for a day by default, but a read replica keeps none.
 
         The schema's default of a nested field may apply only when its parent is declared, and a create-only
         property cannot have changed.
         """
-        if self.declaration.has_default:
+        if self.spec.has_default:
             return True
         if self.create_only and WILDCARD not in self.schema_path:
             return False

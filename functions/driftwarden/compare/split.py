@@ -46,21 +46,21 @@ def find_differences(
         keys, or if a masked key makes it unclear which element differs.
     """
     result = compare(record, baseline, live, context, decisions)
-    if result == ComparisonResult() and not result.within_stack:
+    if result == ComparisonResult() and not result.with_foreign_values:
         return []
     differ = ResourceDiffer.from_record(record, baseline, context)
     found = [add_element_owner(differ, item) for item in _split_all(differ, live, result)]
-    if include_foreign and result.within_stack:
+    if include_foreign and result.with_foreign_values:
         reported = [item.path for item in found]
-        found += _iter_foreign(differ, live, result.within_stack, reported)
+        found += _iter_foreign(differ, live, result.with_foreign_values, reported)
     return _hide_secret_parents(found)
 
 
 def _iter_foreign(
-    differ: ResourceDiffer, live: Properties, within_stack: ComparisonResult, reported: list[Path]
+    differ: ResourceDiffer, live: Properties, with_foreign_values: ComparisonResult, reported: list[Path]
 ) -> Iterator[Difference]:
     """Yield the values that other stacks declare, as suppressed differences."""
-    for item in _split_all(differ, live, within_stack):
+    for item in _split_all(differ, live, with_foreign_values):
         if overlaps(item.path, reported):
             continue
         if differ.context.ignore_undeclared and item.kind is Kind.UNDECLARED:
@@ -180,7 +180,7 @@ class _Splitter:
         new = _wrap(whole.live, key, after)
         if not differ.is_equivalent(prop, old, new):
             return Kind.MODIFIED
-        if not differ.observed and any(self._finder.find_inside(prop, old, new)):
+        if not differ.baseline_read_from_aws and any(self._finder.find_inside(prop, old, new)):
             return Kind.UNDECLARED
         return None
 
@@ -196,16 +196,18 @@ class _Splitter:
         whole = self._whole
         if prop.is_resource_tags:
             return whole.kind
-        if prop.declared_kind is ComparisonKind.ATTRIBUTES:
+        if prop.spec.kind is ComparisonKind.ATTRIBUTES:
             if not differ.is_equivalent(prop, [], [element]):
                 return whole.kind
-            is_changed = not differ.observed and self._finder.has_changed_option(prop, [element])
+            is_changed = not differ.baseline_read_from_aws and self._finder.has_changed_option(
+                prop, [element]
+            )
             if not is_changed:
                 return None
             return Kind.UNDECLARED
 
         if whole.expected is ABSENT:
-            defaults = list_or_empty(prop.get_default(resource=self._finder.live))
+            defaults = list_or_empty(prop.get_initial_value(resource=self._finder.live))
             if any(differ.matches_template(prop.element, default, element) for default in defaults):
                 return None
         if element not in unowned:
@@ -220,7 +222,7 @@ def _index_map(prop: PropertyContext, value: Any) -> dict[Path, Any]:
     """
     if not isinstance(value, Mapping) or has_elements(prop):
         return {}
-    if prop.shape.is_map and prop.declaration.never_defaulted:
+    if prop.shape.is_map and prop.spec.never_defaulted:
         return {(*prop.path, key): item for key, item in value.items()}
     if len(value) != 1:
         return {}

@@ -39,15 +39,15 @@ def matches_normalized(
     parent: Properties,
     actual: Any,
     *,
-    observed: bool,
+    baseline_read_from_aws: bool,
 ) -> bool:
     """Return whether a live value is what `Prop.normalize` computes from the expected object `parent`.
 
-    A missing value matches if the result is the default, unless the expected value was read from AWS
-    (`observed`), which shows that AWS returns it.
+    A missing value matches if the result is the default, unless the expected value was read from AWS,
+    which shows that AWS returns it.
     """
     if actual is ABSENT:
-        return not observed and prop.is_default(normalize(parent))
+        return not baseline_read_from_aws and prop.is_default(normalize(parent))
     if type(actual) is str:
         actual = actual.strip()
     return bool(normalize(parent) == actual)
@@ -75,7 +75,7 @@ def get_alternate_value(root: PropertyContext, key: str, expected: Any, live: Pr
 
     Returns `expected` if AWS lists just the names of the objects in `expected`.
     """
-    actual = live.get(root.rules.alternates.get(key, ""), ABSENT)
+    actual = live.get(root.rules.alternate_names.get(key, ""), ABSENT)
     are_lists = isinstance(expected, list) and isinstance(actual, list)
     if are_lists and expected and find_unmatched(expected, actual, _is_named_by) == ([], []):
         return expected

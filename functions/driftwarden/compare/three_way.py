@@ -46,7 +46,7 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
         capture: Properties that cdkd read from AWS at deployment.
     """
     spec = get_declaration(record.resource_type)
-    alternates = get_root_context(record.resource_type).rules.alternates
+    alternates = get_root_context(record.resource_type).rules.alternate_names
     aligned: dict[str, Any] = {}
     if spec:
         aligned.update(spec.implied)
@@ -162,7 +162,7 @@ def _drop_undeclared_attachments(
 def _iter_extra_entries(record: ResourceState, template: Properties, actual: Properties) -> Iterator[Path]:
     """Yield the undeclared entries of the declared maps that AWS never adds to."""
     root = get_root_context(record.resource_type)
-    for path in sorted(path for path, prop in root.rules.declarations.items() if prop.never_defaulted):
+    for path in sorted(path for path, prop in root.rules.property_specs.items() if prop.never_defaulted):
         declared = get_value(template, path)
         entries = get_value(actual, path)
         are_maps = isinstance(declared, Mapping) and isinstance(entries, Mapping)

@@ -22,14 +22,14 @@ class TypeRules:
 
     Attributes:
         schema: The CloudFormation registry schema.
-        declarations: Our own rules for each property.
+        property_specs: Our own rules for each property.
         never_read_back: Paths that no read returns, such as passwords.
         deploy_inputs: Paths that only control a deployment or address the resource.
         covered: The properties that the reader can return. None if it returns a whole model.
-        unread: Paths that a schema refresh added, and that the service reader does not read.
+        newer_than_reader: Paths that a schema refresh added, and that the service reader does not read.
         supplemented: Properties that Cloud Control omits and an additional reader supplies.
-        alternates: Another name under which AWS may return a property.
-        successors: Converts a deprecated or API-only field to the fields that replace it.
+        alternate_names: Another name under which AWS may return a property.
+        field_converters: Converts a deprecated or API-only field to the fields that replace it.
         service_written: Paths that the service changes at run time.
         substitutions: For a document, the property that supplies its `${name}` variables.
         owned_by: Finds the elements that other resources add, such as a group's ingress rules.
@@ -38,18 +38,18 @@ class TypeRules:
         controlled_by: Updates an expected value with intended changes, such as those of a schedule.
         defined_children: Child resources that are compared as a property of their parent.
         service_readable: The properties that the service reader returns. Empty for Cloud Control.
-        uncaptured: Removable properties that cdkd never records after a deploy.
+        never_captured: Removable properties that cdkd never records after a deploy.
     """
 
     schema: TypeSchema
-    declarations: Mapping[SchemaPath, Prop]
+    property_specs: Mapping[SchemaPath, Prop]
     never_read_back: frozenset[SchemaPath]
     deploy_inputs: frozenset[SchemaPath]
     covered: frozenset[str] | None
-    unread: frozenset[SchemaPath]
+    newer_than_reader: frozenset[SchemaPath]
     supplemented: frozenset[str]
-    alternates: Mapping[str, str]
-    successors: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
+    alternate_names: Mapping[str, str]
+    field_converters: Mapping[SchemaPath, Callable[[Any], Mapping[str, Any]]]
     service_written: frozenset[SchemaPath]
     substitutions: Mapping[str, str]
     owned_by: Mapping[SchemaPath, OwnedElementsFinder]
@@ -58,13 +58,13 @@ class TypeRules:
     controlled_by: Mapping[SchemaPath, Controller]
     defined_children: Mapping[str, DefinedChildren]
     service_readable: frozenset[str]
-    uncaptured: frozenset[str]
+    never_captured: frozenset[str]
 
 
 def _select_paths(
-    declarations: Mapping[SchemaPath, Prop], predicate: Callable[[Prop], object]
+    property_specs: Mapping[SchemaPath, Prop], predicate: Callable[[Prop], object]
 ) -> frozenset[SchemaPath]:
-    return frozenset(path for path, prop in declarations.items() if predicate(prop))
+    return frozenset(path for path, prop in property_specs.items() if predicate(prop))
 
 
 @cache
@@ -79,49 +79,55 @@ def get_type_rules(type_name: str, *, by_service: bool = False) -> TypeRules:
     schema = get_schema(type_name) or TypeSchema(name=type_name, root=Shape())
     spec = get_declaration(type_name)
 
-    declarations: dict[SchemaPath, Prop] = {}
+    property_specs: dict[SchemaPath, Prop] = {}
     inputs: frozenset[SchemaPath] = frozenset()
     defined: Mapping[str, DefinedChildren] = {}
     supplemented: frozenset[str] = frozenset()
     if spec:
-        declarations = {tuple(path.split(".")): prop for path, prop in spec.properties.items()}
+        property_specs = {tuple(path.split(".")): prop for path, prop in spec.properties.items()}
         inputs = frozenset(tuple(path.split(".")) for path in spec.deploy_inputs)
         defined = spec.defined_children
         if spec.supplement:
             supplemented = frozenset(spec.supplement.properties)
 
     reader = None
-    unread: frozenset[SchemaPath] = frozenset()
+    newer_than_reader: frozenset[SchemaPath] = frozenset()
     service_readable: frozenset[str] = frozenset()
-    uncaptured: frozenset[str] = frozenset()
+    never_captured: frozenset[str] = frozenset()
     if spec and by_service:
         service_readable = frozenset(spec.readable_properties)
-        uncaptured = frozenset(spec.uncaptured)
+        never_captured = frozenset(spec.uncaptured)
         if spec.has_reader:
             reader = spec
-            unread = frozenset(list_unread_paths(type_name))
+            newer_than_reader = frozenset(list_unread_paths(type_name))
 
-    substitutions = {path[0]: prop.substitutions for path, prop in declarations.items() if prop.substitutions}
-    unreadable = _select_paths(declarations, lambda prop: prop.unreadable_reason) | inputs
+    substitutions = {
+        path[0]: prop.substitutions for path, prop in property_specs.items() if prop.substitutions
+    }
+    unreadable = _select_paths(property_specs, lambda prop: prop.unreadable_reason) | inputs
     return TypeRules(
         schema=schema,
-        declarations=declarations,
+        property_specs=property_specs,
         # Documents with substitutions are write-only in the schema, but the service returns them.
         never_read_back=(unreadable | list_write_only(schema, reader)) - {(name,) for name in substitutions},
         deploy_inputs=inputs,
         covered=list_covered(reader),
-        unread=unread,
+        newer_than_reader=newer_than_reader,
         supplemented=supplemented,
-        alternates={path[0]: prop.alternate for path, prop in declarations.items() if prop.alternate},
-        successors={path: prop.successor for path, prop in declarations.items() if prop.successor},
-        service_written=_select_paths(declarations, lambda prop: prop.rewritten_reason),
+        alternate_names={path[0]: prop.alternate for path, prop in property_specs.items() if prop.alternate},
+        field_converters={path: prop.successor for path, prop in property_specs.items() if prop.successor},
+        service_written=_select_paths(property_specs, lambda prop: prop.rewritten_reason),
         substitutions=substitutions,
-        owned_by={path: prop.owned_by for path, prop in declarations.items() if prop.owned_by},
-        detachable=_select_paths(declarations, lambda prop: prop.detachable),
-        autoscaled_by={path: prop.autoscaled_by for path, prop in declarations.items() if prop.autoscaled_by},
-        controlled_by={path: prop.controlled_by for path, prop in declarations.items() if prop.controlled_by}
+        owned_by={path: prop.owned_by for path, prop in property_specs.items() if prop.owned_by},
+        detachable=_select_paths(property_specs, lambda prop: prop.detachable),
+        autoscaled_by={
+            path: prop.autoscaled_by for path, prop in property_specs.items() if prop.autoscaled_by
+        },
+        controlled_by={
+            path: prop.controlled_by for path, prop in property_specs.items() if prop.controlled_by
+        }
         | {(name,): item.controlled_by for name, item in defined.items() if item.controlled_by},
         defined_children=defined,
         service_readable=service_readable,
-        uncaptured=uncaptured,
+        never_captured=never_captured,
     )

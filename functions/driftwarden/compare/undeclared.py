@@ -2,10 +2,6 @@
 
 AWS returns much that a template omits. A queue's default `VisibilityTimeout` of 30 is not reported, but a
 value of 600 is, and so is a `RedrivePolicy`, which AWS never sets.
-
-The baseline holds the expected properties. `differ.observed` is True if the expected values were read from
-AWS after a deploy (captured), and False if they come from the template. `prop.declaration` holds our own
-facts about a property, not its template value.
 """
 
 from __future__ import annotations
@@ -43,11 +39,11 @@ def find_undeclared(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator
     """
     finder = UndeclaredFinder(differ, live)
     declared = differ.record.properties
-    alternates = {differ.root.rules.alternates.get(key) for key in (*differ.baseline, *declared)}
+    alternates = {differ.root.rules.alternate_names.get(key) for key in (*differ.baseline, *declared)}
     for key, actual in live.items():
         prop = differ.root.get_child(key)
         if key in differ.baseline:
-            if not differ.observed:
+            if not differ.baseline_read_from_aws:
                 yield from finder.find_inside(prop, differ.baseline[key], actual)
         elif key in declared:
             yield from finder.find_inside(prop, mark_unknown_values(declared[key]), actual)
@@ -88,20 +84,20 @@ class UndeclaredFinder:
         """
         if (
             is_deeply_empty(actual)
-            or actual in prop.declaration.unconfigured_values
+            or actual in prop.spec.unconfigured_values
             or prop.is_default(actual, parent)
         ):
             record_decision(prop.path, actual, Verdict.DEFAULT, _UNSET_RULE, "compare/undeclared.py")
         if is_deeply_empty(actual) or self.differ.is_aws_managed(prop, ABSENT):
             return
-        if prop.declaration.may_start_as(actual, self.differ.record.properties):
+        if prop.spec.may_start_as(actual, self.differ.record.properties):
             return
         default = self._find_default(prop, parent, actual)
         if default is UNKNOWN:
             added = is_external(actual, self.differ.record, self.differ.context.account_id)
         elif default is ABSENT:
             added = self._is_user_added(prop, actual)
-        elif prop.declared_kind in _OPTION_LISTS:
+        elif prop.spec.kind in _OPTION_LISTS:
             added = self.has_changed_option(prop, list_or_empty(actual))
         else:
             added = not self.differ.is_default(prop, default, actual)
@@ -136,14 +132,14 @@ class UndeclaredFinder:
                 if key in prop.shape.properties and not is_renamed_field(prop, expected, key):
                     yield from self.find_at(child, actual, value)
             elif not is_deeply_empty(value):
-                is_user_entry = prop.declaration.never_defaulted or name_rules.PASSWORD_KEY.fullmatch(key)
+                is_user_entry = prop.spec.never_defaulted or name_rules.PASSWORD_KEY.fullmatch(key)
                 if is_user_entry:
                     yield Difference(path=child.path, live=value)
 
     def _find_default(self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any) -> Any:
         """Return the declared default, or that of the schema if it explains the live value, or ABSENT."""
-        default = prop.get_default(parent, self.live)
-        if prop.declaration.has_default or default is ABSENT:
+        default = prop.get_initial_value(parent, self.live)
+        if prop.spec.has_default or default is ABSENT:
             return default
         if prop.has_applicable_default and self.differ.is_default(prop, default, actual):
             return default
@@ -151,10 +147,10 @@ class UndeclaredFinder:
 
     def _is_user_added(self, prop: PropertyContext, actual: Any) -> bool:
         """Return whether a user must have set a value whose default is not known."""
-        if self.differ.values.get_user_tags(prop, actual) or prop.declaration.never_defaulted:
+        if self.differ.values.get_user_tags(prop, actual) or prop.spec.never_defaulted:
             return True
         # A create-only value cannot have been edited since the deploy.
-        if prop.create_only and WILDCARD not in prop.schema_path and not prop.declaration.has_default:
+        if prop.create_only and WILDCARD not in prop.schema_path and not prop.spec.has_default:
             return False
         policy = try_parse_json(actual)
         if is_policy(policy):
@@ -168,7 +164,7 @@ class UndeclaredFinder:
 
     def _is_new_reference(self, prop: PropertyContext, actual: Any) -> bool:
         """Match a KMS key or description that Cloud Control would have captured had it been set."""
-        is_complete = self.differ.observed and self.differ.record.provisioned_by == "cc-api"
+        is_complete = self.differ.baseline_read_from_aws and self.differ.record.provisioned_by == "cc-api"
         if not (is_complete and isinstance(actual, str)) or name_rules.AWS_MANAGED_KEY.search(actual):
             return False
         return prop.name == "Description" or ":kms:" in actual or actual.startswith("alias/")
@@ -188,7 +184,7 @@ class UndeclaredFinder:
         )
         if is_api_only or (isinstance(actual, str) and name_rules.AWS_MANAGED_KEY.search(actual)):
             return False
-        unconfigured_values = prop.declaration.unconfigured_values
+        unconfigured_values = prop.spec.unconfigured_values
         if not unconfigured_values or actual is False:
             return looks_user_configured(prop, actual, self.differ.record)
         for value in unconfigured_values:
@@ -215,10 +211,10 @@ class UndeclaredFinder:
                 extra.append(element)
             elif all(has_additions(prop.element, item, element) for item in matching):
                 return True
-        tolerates_extra = prop.declared_kind in _OPTION_LISTS
+        tolerates_extra = prop.spec.kind in _OPTION_LISTS
         if not (extra and tolerates_extra and self.differ.matches_template(prop, expected, actual)):
             return False
-        if prop.declaration.never_defaulted:
+        if prop.spec.never_defaulted:
             return bool(diff_undeclared(self.differ.template_differ, prop, ABSENT, extra))
         return self.has_changed_option(prop, extra, actual)
 
@@ -231,7 +227,7 @@ class UndeclaredFinder:
         whole list, if `elements` are only a part of it.
         """
         is_default = trace_elements(self.differ.is_default, prop.path, [], live or elements)
-        for initial in list_or_empty(prop.get_default(resource=self.live)):
+        for initial in list_or_empty(prop.get_initial_value(resource=self.live)):
             name_field, name = next(iter(initial.items()))
             for element in filter(MatchByField(name_field, name), elements):
                 if not is_default(prop.element, initial, element):
@@ -244,7 +240,7 @@ def is_renamed_field(prop: PropertyContext, expected: Mapping[str, Any], key: st
     for name, value in expected.items():
         if prop.get_schema_name(name) == key:
             return True
-        convert = prop.rules.successors.get((*prop.schema_path, name))
+        convert = prop.rules.field_converters.get((*prop.schema_path, name))
         if convert and value and key in convert(value):
             return True
     return False

@@ -50,7 +50,7 @@ def add_unsafe_values(
             name: value
             for name, value in baseline.items()
             if not isinstance(value, Mapping)
-            or value != get_property(record.resource_type, (name,)).declaration.empty
+            or value != get_property(record.resource_type, (name,)).spec.empty
         }
         unsafe_captured_paths = [item.path for item in find_unsafe_values(record, configured, context)]
         differences = [
@@ -112,14 +112,14 @@ class _UnsafeValueFinder:
         """
         if declared == value or default is UNKNOWN or prop.create_only or prop.read_only:
             return
-        if prop.declaration.may_start_as(value, self.differ.record.properties):
+        if prop.spec.may_start_as(value, self.differ.record.properties):
             return
         if isinstance(value, Mapping):
             if declared is ABSENT:
                 yield from self._find_in_undeclared_object(prop, value, default)
             elif isinstance(declared, Mapping):
                 yield from self._find_in_object(prop, declared, value, default)
-        elif isinstance(value, list) and prop.declared_kind is ComparisonKind.ATTRIBUTES:
+        elif isinstance(value, list) and prop.spec.kind is ComparisonKind.ATTRIBUTES:
             yield from self._find_in_attributes(prop, declared, value, default)
         elif isinstance(value, list):
             if any(self._is_unsafe_element(prop, declared, item, default) for item in value):
@@ -151,8 +151,8 @@ class _UnsafeValueFinder:
                 continue
 
             child = prop.get_child(key)
-            child_default = child.get_default(value, self.values)
-            if not child.declaration.has_default:
+            child_default = child.get_initial_value(value, self.values)
+            if not child.spec.has_default:
                 if isinstance(default, Mapping):
                     child_default = default.get(key, child_default)
                 elif not isinstance(child_default, list) and child_default != item:

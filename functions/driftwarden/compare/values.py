@@ -1,7 +1,6 @@
 """Decide whether two differently formatted values are equivalent, such as 5 and "5".
 
-`observed` is True if the expected values were read from AWS after a deploy (captured), and False if they come
-from the template. AWS reformats template values, so more forms are equivalent for them.
+AWS reformats template values, so more forms are equivalent for them than for a baseline read from AWS.
 
 `@trace_rule` records its text and this file's name as the explanation of a match.
 """
@@ -47,7 +46,7 @@ def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
     if (
         prop.is_free_form
         or prop.aws_adds_no_keys
-        or prop.get_default({}, {}) not in (ABSENT, UNKNOWN, actual)
+        or prop.get_initial_value(parent={}) not in (ABSENT, UNKNOWN, actual)
     ):
         return False
     if isinstance(actual, Mapping):
@@ -84,7 +83,7 @@ def _has_lost_non_ascii(_: PropertyContext, expected: str, actual: str) -> bool:
 
 @trace_rule("The template declares the default, which AWS returns as an unset value.", Verdict.DEFAULT)
 def _is_omitted_default(prop: PropertyContext, expected: Any, actual: Any) -> bool:
-    is_placeholder = actual in ("", []) and actual in prop.declaration.unconfigured_values
+    is_placeholder = actual in ("", []) and actual in prop.spec.unconfigured_values
     return is_placeholder and prop.is_default(expected)
 
 
@@ -106,7 +105,7 @@ class ValueComparator:
 
     record: ResourceState
     context: ComparisonContext
-    observed: bool
+    baseline_read_from_aws: bool
 
     @cached_property
     def aliases(self) -> dict[str, str]:
@@ -120,7 +119,7 @@ class ValueComparator:
             return self._is_same_secret(prop, "".join(expected), actual)
         if self._are_same_tags(prop, expected, actual):
             return True
-        if not self.observed and _is_omitted_default(prop, expected, actual):
+        if not self.baseline_read_from_aws and _is_omitted_default(prop, expected, actual):
             return True
         if prop.has_exact_types or isinstance(expected, Mapping | list) or isinstance(actual, Mapping | list):
             return False
@@ -143,13 +142,13 @@ class ValueComparator:
         stored = not prop.is_free_form and _is_same_when_stored(prop, expected, right)
         if stored or expected == right:
             return True
-        return not self.observed and _is_masked(prop, right)
+        return not self.baseline_read_from_aws and _is_masked(prop, right)
 
     def is_tags(self, prop: PropertyContext) -> bool:
         """Return whether the property is a collection of tags."""
         has_fixed_fields = len(prop.path) > 1 and bool(prop.shape.properties)
         is_named = is_tag_property(prop.name) and not has_fixed_fields
-        return prop.is_list and (is_named or prop.path == (prop.rules.schema.tag_property,))
+        return prop.is_named_property and (is_named or prop.path == (prop.rules.schema.tag_property,))
 
     def are_tags(self, prop: PropertyContext, *sides: Any) -> bool:
         """Return whether all values are tag collections rather than conditions on tags."""
@@ -181,7 +180,11 @@ class ValueComparator:
             return normalized
 
         policy_context = build_policy_context(
-            expected, self.record, self.context, self.aliases, observed=self.observed
+            expected,
+            self.record,
+            self.context,
+            self.aliases,
+            baseline_read_from_aws=self.baseline_read_from_aws,
         )
         return normalize_policy(expected, policy_context), normalize_policy(actual, policy_context)
 
@@ -194,13 +197,15 @@ class ValueComparator:
     def _are_equivalent_strings(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         if not (isinstance(expected, str) and isinstance(actual, str)):
             return False
-        if not self.observed and (_is_masked(prop, actual) or _has_lost_non_ascii(prop, expected, actual)):
+        if not self.baseline_read_from_aws and (
+            _is_masked(prop, actual) or _has_lost_non_ascii(prop, expected, actual)
+        ):
             return True
         if prop.is_free_form:
             return False
         if _is_same_when_stored(prop, expected, actual):
             return True
-        return not self.observed and self._is_equivalent_format(prop, expected, actual)
+        return not self.baseline_read_from_aws and self._is_equivalent_format(prop, expected, actual)
 
     @trace_rule("AWS returns the declared value in an equivalent format.")
     def _is_equivalent_format(self, prop: PropertyContext, expected: str, actual: str) -> bool:

@@ -54,12 +54,12 @@ def check_directly_declared(record: ResourceState, item: Candidate) -> None:
     name = str(item.difference.path[0])
     is_declared = name in record.properties
     prop = get_property(record.resource_type, (name,))
-    if prop.declaration.element_key and not is_declared and prop.get_default(resource={}) not in (ABSENT, []):
+    if prop.spec.element_key and not is_declared and prop.get_initial_value() not in (ABSENT, []):
         # For example, the reader omits a security group's default outbound rule while no rule is declared.
         raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
 
     rules = get_type_rules(record.resource_type)
-    sources = [rules.alternates.get(name), rules.substitutions.get(name)]
+    sources = [rules.alternate_names.get(name), rules.substitutions.get(name)]
     spec = get_declaration(record.resource_type)
     if spec and not is_declared:
         for expansion in spec.expansions:

@@ -74,7 +74,7 @@ def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
         return False
     if prop.name == "ProvisionedThroughput" and isinstance(live, Mapping):
         return not any(live.values())  # DynamoDB returns zeros for an on-demand table or index.
-    return bool(live == prop.declaration.empty and prop.get_default() in (ABSENT, live))
+    return bool(live == prop.spec.empty and prop.get_default() in (ABSENT, live))
 
 
 def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:

@@ -143,7 +143,7 @@ class ValuePlanner:
                 value = to_declared_value(prop, live)
                 if declared is ABSENT:
                     is_chosen_by_aws = rule.value is UNKNOWN
-                    is_current = is_chosen_by_aws or value == prop.get_default(self._live, self._live)
+                    is_current = is_chosen_by_aws or value == prop.get_initial_value(self._live, self._live)
                 else:
                     is_current = normalize(declared) == normalize(live)
                 if not is_current:

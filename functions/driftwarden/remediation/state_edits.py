@@ -175,4 +175,4 @@ def merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[St
 
 def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
     root = get_record_context(record)
-    return value in ({}, []) and name in root.rules.uncaptured
+    return value in ({}, []) and name in root.rules.never_captured

@@ -103,7 +103,7 @@ def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> lis
 def _use_declared_names(result: ResourceScanResult, root: PropertyContext) -> dict[str, Any]:
     """Return the live properties. One that has two names gets the name that the baseline uses."""
     live = result.live or {}
-    other_names = {alternate: name for name, alternate in root.rules.alternates.items()}
+    other_names = {alternate: name for name, alternate in root.rules.alternate_names.items()}
     missing = result.record.baseline.keys() - live.keys()
     renamed = {}
     for name, value in live.items():
@@ -198,13 +198,13 @@ def _build_explanation(path: PrintedPath, root: PropertyContext, decision: Decis
     if comparison := _describe_comparison(prop):
         rule = f"{rule.rstrip('.')} (compared as {comparison})."
     spec = get_declaration(prop.rules.schema.name)
-    if spec and prop.declaration.has_comparison_rules:
-        return Explanation(path, decision.verdict, rule, find_source_file(spec), prop.declaration.evidence)
+    if spec and prop.spec.has_comparison_rules:
+        return Explanation(path, decision.verdict, rule, find_source_file(spec), prop.spec.evidence)
     return Explanation(path, decision.verdict, rule, _locate_general_rule(prop, decision))
 
 
 def _describe_comparison(prop: PropertyContext) -> str:
-    kind = prop.declared_kind or prop.value_kind
+    kind = prop.spec.kind or prop.value_kind
     if isinstance(kind, KeyedList):
         return f"a list keyed by {', '.join(kind.key_fields)}"
     if kind:

@@ -13,7 +13,7 @@ from driftwarden.core.model import ABSENT, Path
 def get_aliases(type_name: str, name: str) -> tuple[str, ...]:
     """Return the other names under which AWS may return a top-level property. The lookup ignores case."""
     aliases = []
-    for first, second in get_type_rules(type_name).alternates.items():
+    for first, second in get_type_rules(type_name).alternate_names.items():
         for own, other in ((first, second), (second, first)):
             if own.casefold() == name.casefold():
                 aliases.append(other)

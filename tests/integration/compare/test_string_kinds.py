@@ -56,7 +56,7 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
         kept = prop.is_verbatim_text and not prop.accepts_object_or_string
         return not kept and (not prop.is_free_form or prop.is_document)
     if string_kind == "version":
-        return prop.declared_kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
+        return prop.spec.kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
     kept = string_kind in (
         ComparisonKind.ASSIGNMENTS,
         ComparisonKind.UNITS,

@@ -107,9 +107,7 @@ def test_declared_order_overrides_schema() -> None:
     functions = get_root_context("AWS::AppSync::Resolver").get_child("PipelineConfig").get_child("Functions")
     assert functions.shape.unordered
     assert functions.list_name in name_rules.ORDERED_LISTS
-    assert (
-        get_root_context("AWS::Lambda::Function").get_child("Layers").declared_kind is ComparisonKind.ORDERED
-    )
+    assert get_root_context("AWS::Lambda::Function").get_child("Layers").spec.kind is ComparisonKind.ORDERED
 
 
 def iter_list_contexts(
@@ -131,8 +129,8 @@ def iter_list_contexts(
 
 def needs_name_rule(context: PropertyContext) -> bool:
     """Return whether neither the schema nor a declaration defines the list's ordering."""
-    has_rule = context.shape.unordered or context.shape.format in ID_LIST_FORMATS or context.declared_kind
-    return context.is_list and not (has_rule or context.is_free_form)
+    has_rule = context.shape.unordered or context.shape.format in ID_LIST_FORMATS or context.spec.kind
+    return context.is_named_property and not (has_rule or context.is_free_form)
 
 
 def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:

@@ -22,5 +22,5 @@ def test_conditional_default_needs_the_parent_and_overrides_the_description() ->
 def test_initial_value_needs_the_resource_and_overrides_the_schema() -> None:
     prop = get_property("AWS::SSM::Document", ("DocumentFormat",))
 
-    assert prop.get_default(resource={}) is UNKNOWN
+    assert prop.get_initial_value() is UNKNOWN
     assert prop.get_default() is ABSENT

@@ -32,7 +32,7 @@ def test_user_text_has_no_inferred_kind() -> None:
                  "AWS::CloudWatch::Alarm", "AWS::Lambda::Function", "AWS::KinesisFirehose::DeliveryStream",
                  "AWS::Events::Rule", "AWS::Scheduler::Schedule", "AWS::Batch::JobDefinition"):  # fmt: skip
         for path, prop in iter_string_properties(get_root_context(name)):
-            if USER_TEXT_NAME.search(prop.name) and prop.declared_kind is None:
+            if USER_TEXT_NAME.search(prop.name) and prop.spec.kind is None:
                 assert prop.value_kind is None, (name, path)
 
 

@@ -64,7 +64,7 @@ def iter_faults(type_name: str, reader: str) -> Iterator[str]:
         names = [
             name
             for name, field in fields.items()
-            if not (field.read_only or field.declaration.successor or field.declaration.normalize)
+            if not (field.read_only or field.spec.successor or field.spec.normalize)
             and name not in root.rules.substitutions.values()
             and prop.get_schema_name(name) == name
             and not (name == FUTURE_FIELD and prop.shape.is_map)

@@ -126,7 +126,7 @@ def test_written_properties_are_readable_and_serializable(spec: ResourceType) ->
         if spec.custom_reader is None
         else set(load_schema_properties(spec.name))
     )
-    known |= set(get_type_rules(spec.name).alternates)
+    known |= set(get_type_rules(spec.name).alternate_names)
     for write in spec.writes:
         top_level = {
             path.partition(".")[0]

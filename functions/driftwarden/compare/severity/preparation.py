@@ -34,7 +34,7 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
     before = change.expected
     after = change.live
     prop = get_property(resource_type, path[:-1])
-    if prop.declared_kind is ComparisonKind.ATTRIBUTES:
+    if prop.spec.kind is ComparisonKind.ATTRIBUTES:
         before = unwrap_pair(before)
         after = unwrap_pair(after)
     elif is_list_element(prop, before) or is_list_element(prop, after):
@@ -59,7 +59,7 @@ def fill_default(change: Difference, resource_type: str) -> Difference:
         return change
     prop = get_property(resource_type, change.path)
     live = replace_value({}, change.path, change.live)
-    default = prop.get_default({}, live)
+    default = prop.get_initial_value({}, live)
     if isinstance(default, Mapping) and isinstance(change.live, Mapping):
         return replace(change, expected={key: default[key] for key in change.live if key in default})
     if isinstance(default, str | int | float) and default != change.live:

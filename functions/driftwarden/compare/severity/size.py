@@ -82,10 +82,10 @@ def _get_leaf_property(resource_type: str, path: Path) -> PropertyContext:
 
 
 def _get_default_number(prop: PropertyContext) -> float | None:
-    default = prop.get_default({}, {})
+    default = prop.get_initial_value(parent={})
     if default is ABSENT:
         # A revert sends `unset` if the template has no value, so it is a default too.
-        default = prop.declaration.unset
+        default = prop.spec.unset
     return parse_number(default)
 
 

@@ -46,7 +46,7 @@ def _find_captured_elements(
             continue
 
         prop = get_property(record.resource_type, path)
-        defaults = list_or_empty(prop.get_default(resource=capture))
+        defaults = list_or_empty(prop.get_initial_value(resource=capture))
         unowned = differ.remove_sibling_values(prop, [], captured)
         kept = []
         for recorded, item in zip(get_value(record.baseline, path), captured, strict=False):

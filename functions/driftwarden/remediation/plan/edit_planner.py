@@ -98,8 +98,8 @@ class EditPlanner:
             removed = _drop_service_tags(change.live, self.record)
         edit = RemovalEdit(change.path, removed)
         # A key-value attribute cannot be unset, so it gets its default.
-        if prop.declared_kind is ComparisonKind.ATTRIBUTES:
-            initial = index_entries(prop.get_default(resource=self.live))
+        if prop.spec.kind is ComparisonKind.ATTRIBUTES:
+            initial = index_entries(prop.get_initial_value(resource=self.live))
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
             if not edit.defaults:
                 return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")

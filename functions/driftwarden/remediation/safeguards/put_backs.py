@@ -65,7 +65,7 @@ class _Change:
         if declaration and self.property_name in declaration.located_by:
             return True  # These are its targets, such as the `Roles` of an inline policy.
         prop = get_property(self.record.resource_type, self.path[:1])
-        return not self.path or prop.declaration.detachable or bool(extract_statements(self.after))
+        return not self.path or prop.spec.detachable or bool(extract_statements(self.after))
 
 
 class PutBackTracker:

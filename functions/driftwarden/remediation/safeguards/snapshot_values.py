@@ -80,8 +80,8 @@ def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
         # An initial value describes an object that the template omits entirely, so skip a declared one.
         # Key-value pairs are independent of each other, so theirs always applies.
         is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
-        if is_omitted and prop.declaration.initial_value is not ABSENT:
-            initial = replace_value({}, parent, prop.get_default(resource=result.live))
+        if is_omitted and prop.spec.initial_value is not ABSENT:
+            initial = replace_value({}, parent, prop.get_initial_value(resource=result.live))
             value = get_element(record.resource_type, initial, path)
             if UNKNOWN in iter_nodes(value):
                 return ABSENT
@@ -232,7 +232,7 @@ def _is_allowed_element(prop: PropertyContext, before: Any, after: Any, declared
 
     # Attributes are strings even if they hold a boolean or a number.
     is_scalar_attribute = (
-        prop.declared_kind is ComparisonKind.ATTRIBUTES
+        prop.spec.kind is ComparisonKind.ATTRIBUTES
         and name == get_element_name(after)
         and all(_is_typed_scalar(unwrap_pair(side), ("boolean", "number")) for side in (before, after))
     )

@@ -50,7 +50,7 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
     if value == item.live:
         return _choose_initial_value(result, item)  # The snapshot has no earlier value.
 
-    unset = get_property(resource_type, item.path).declaration.unconfigured_values
+    unset = get_property(resource_type, item.path).spec.unconfigured_values
     is_removed = is_unset(value) or value in (item.expected, *unset)
     if is_removed:
         return item

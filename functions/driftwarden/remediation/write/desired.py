@@ -68,7 +68,7 @@ def build_desired(
     desired = DesiredProperties(values=dict(live))
 
     # AWS returns some properties under another name than the template uses.
-    alternates = merger.differ.root.rules.alternates
+    alternates = merger.differ.root.rules.alternate_names
     keys = dict.fromkeys(str(path[0]) for path in paths)
     for key in keys:
         live_value = live.get(key, live.get(alternates.get(key, ""), ABSENT))

@@ -223,7 +223,7 @@ class BaselineMerger:
         self, prop: PropertyContext, value: Any, index: int, expected: list[Any], live: list[Any]
     ) -> Any:
         """Return the live element that corresponds to a baseline element, or ABSENT."""
-        rule = prop.declared_kind
+        rule = prop.spec.kind
         key_fields: list[str] = list(KEY_FIELDS)
         if isinstance(rule, KeyedList):
             key_fields = [*rule.key_fields, *KEY_FIELDS]

@@ -93,7 +93,7 @@ def list_written_paths(record: ResourceState, live: Properties, desired: Propert
 
     No comparison rule is applied, so a rule that hides a difference cannot also hide a write.
     """
-    alternates = get_type_rules(record.resource_type).alternates
+    alternates = get_type_rules(record.resource_type).alternate_names
     paths: list[Path] = []
     for key in {**live, **desired}:
         before = live.get(key, live.get(alternates.get(key, ""), ABSENT))
@@ -142,7 +142,7 @@ def find_side_effects(
 
     Comparison rules apply, so timestamps, revision ids and reordered sets are not side effects.
     """
-    alternates = get_type_rules(record.resource_type).alternates
+    alternates = get_type_rules(record.resource_type).alternate_names
     expected = list(written)
     for name, *rest in written:
         # AWS can return a written property under its alternate name.

@@ -346,7 +346,7 @@ def _find_withheld(
     desired: Properties, live: Properties, drifted: frozenset[str], read_context: ReadContext
 ) -> dict[str, str]:
     """Return the reason, by name, for each drifted property that contains a mask or reference."""
-    alternates = get_type_rules(read_context.record.resource_type).alternates
+    alternates = get_type_rules(read_context.record.resource_type).alternate_names
     reasons: dict[str, str] = {}
     for name in sorted(drifted & desired.keys()):
         live_value = live.get(name, live.get(alternates.get(name, ""), ABSENT))

@@ -92,7 +92,7 @@ def _is_dropped_by_reader(context: ReadContext, prop: PropertyContext, path: Pat
     if is_omitted_by_aws(context, str(path[-1])):
         return False  # The API has such a field and did not return it, so it is really gone.
     if name not in context.spec.readable_properties:
-        is_read_under_other_name = name in prop.rules.alternates
+        is_read_under_other_name = name in prop.rules.alternate_names
         return not is_read_under_other_name
     try:
         converted = read_with_field(context, path, value, everywhere=True)

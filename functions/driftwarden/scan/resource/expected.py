@@ -172,7 +172,7 @@ def _substitute(record: ResourceState, paths: list[Path]) -> ResourceState:
     for path in paths:
         prop = get_property(record.resource_type, path)
         value = get_value(template, path)
-        if prop.declared_kind is ComparisonKind.ATTRIBUTES:
+        if prop.spec.kind is ComparisonKind.ATTRIBUTES:
             declared = index_elements(prop, value)
             if declared:
                 # Only the capture has the attributes that the template omits.

@@ -228,21 +228,21 @@ class CaptureComparison:
         if stored is not ABSENT:
             # The field had a value. The service replaces only an empty immutable value, or an id: S3
             # generates one for each rule that has none, whenever the list is written.
-            is_generated_id = name == "Id" and not parent.is_list
+            is_generated_id = name == "Id" and not parent.is_named_property
             return is_generated_id or (prop.create_only and is_deeply_empty(stored))
 
         # The field has appeared. That is no edit if it is immutable, empty, new in AWS, or a default.
         if prop.create_only or is_deeply_empty(live) or is_new_field(parent, name, self._record.schema_date):
             return True
 
-        default = prop.get_default(fields, self._result.live)
+        default = prop.get_initial_value(fields, self._result.live)
         is_object = default is ABSENT and isinstance(live, Mapping) and prop.shape.properties
         if is_object and all(self._is_filled_in(prop, key, ABSENT, live) for key in live):
             return True
         # Some defaults apply only once a person sets their object, as with `EventBridgeEnabled`, so they
         # explain nothing. An UNKNOWN default means that the service chooses the value.
         is_default = default == live and prop.has_applicable_default
-        return is_default or default is UNKNOWN or live == prop.declaration.reset_value
+        return is_default or default is UNKNOWN or live == prop.spec.reset_value
 
     def _merge_list(self, prop: PropertyContext, stored: Any, live: Any, declared: list[Any]) -> Any:
         """Merge a declared list of objects. A capture omits one that equals the template."""
@@ -268,7 +268,7 @@ class CaptureComparison:
             _Element(item, self._find_template(prop, templates, item)) for item in stored if item not in live
         ]
         # The service adds elements to these lists, such as a load balancer's attributes.
-        allows_undeclared = prop.declared_kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
+        allows_undeclared = prop.spec.kind in (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
 
         merged = []
         for item in live:

@@ -137,7 +137,7 @@ class DeploymentChange:
         attribute_lists = {
             path
             for path in parents
-            if get_property(record.resource_type, path).declared_kind is ComparisonKind.ATTRIBUTES
+            if get_property(record.resource_type, path).spec.kind is ComparisonKind.ATTRIBUTES
         }
         paths = [path for path in result.record.template_paths if path not in attribute_lists]
 

@@ -88,10 +88,12 @@ def restore_open_elements(finding: OpenFinding, captured: Any, earlier: Any, enc
 def _get_default(record: ResourceState, path: Path) -> Any:
     """Return the value that a template implies by omitting `path`, or ABSENT if it is unknown."""
     prop = get_property(record.resource_type, path)
-    top_level_default = get_property(record.resource_type, path[:1]).get_default(resource=record.baseline)
+    top_level_default = get_property(record.resource_type, path[:1]).get_initial_value(
+        resource=record.baseline
+    )
     candidates = (
         get_element(record.resource_type, {path[0]: top_level_default}, path),
         prop.get_default(get_value(record.baseline, path[:-1])),
-        prop.declaration.reset_value,
+        prop.spec.reset_value,
     )
     return next((value for value in candidates if value not in (ABSENT, UNKNOWN)), ABSENT)

@@ -120,7 +120,7 @@ class _ModelBuilder:
         """Return the stored model with these properties reverted, in the form that the handler accepts."""
         model = dict(self.stored)
         notes = ModelNotes()
-        alternates = get_type_rules(self.record.resource_type).alternates
+        alternates = get_type_rules(self.record.resource_type).alternate_names
         for name in sorted(drifted):
             target = name
             if name not in model and alternates.get(name) in model:
@@ -171,7 +171,7 @@ class _ModelBuilder:
         dotted = ".".join(path)
         prop = get_property(name, path)
         yield self.handler.reset_values.get(dotted, ABSENT)
-        yield prop.get_default(get_value(self.desired, path[:-1]), self.desired)
+        yield prop.get_initial_value(get_value(self.desired, path[:-1]), self.desired)
         declared = get_declared_properties(name).get(dotted)
         if declared and declared.writes:
             yield declared.reset_value

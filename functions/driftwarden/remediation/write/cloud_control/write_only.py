@@ -134,7 +134,7 @@ def _is_excluded(path: SchemaPath, schema: TypeSchema, handler: UpdateHandler) -
     return (
         is_within(path, (*schema.create_only, *schema.conditional_create_only, *declared))
         or path in {*rules.service_written, *rules.autoscaled_by, *rules.controlled_by}
-        or path[0] in rules.alternates
+        or path[0] in rules.alternate_names
         or _is_optional_password(path, schema.root)
     )
 

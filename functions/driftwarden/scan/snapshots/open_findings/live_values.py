@@ -143,7 +143,7 @@ def read_live_value(result: ResourceScanResult, path: Path, kind: Kind) -> Any:
         if value is not ABSENT:
             return value
     # An `if_declared` property is read only while it is declared, so its absence proves nothing.
-    if _is_unread(result, path) or get_property(resource_type, path).declaration.if_declared:
+    if _is_unread(result, path) or get_property(resource_type, path).spec.if_declared:
         return UNKNOWN
     return _read_child(result, path)
 

@@ -125,9 +125,11 @@ class UnreportedFinding:
             return self.is_redeclared or not self._is_captured_by_cdkd
 
         neighbours = get_value(live, path[:-1])
-        default = props[-1].get_default(neighbours, live)
+        default = props[-1].get_initial_value(neighbours, live)
         if default in (ABSENT, UNKNOWN):
-            default = get_element(self.finding.type, {path[0]: props[0].get_default(resource=live)}, path)
+            default = get_element(
+                self.finding.type, {path[0]: props[0].get_initial_value(resource=live)}, path
+            )
         if default not in (ABSENT, UNKNOWN) and value is not ABSENT:
             return bool(default == value)
         # Removing the declaration is how a template says "off".
