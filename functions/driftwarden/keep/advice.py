@@ -5,12 +5,8 @@ Advice is a phrase and the value that is shown after it, such as `set DelaySecon
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
-from pathlib import Path
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.elements import get_property, has_elements, has_pairs, is_list_element
@@ -18,11 +14,10 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.list_diff import diff_lists
-from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
-from driftwarden.core.property_paths import get_value, iter_fields, iter_strings, map_leaves
+from driftwarden.core.model import ABSENT, SourceKind, StackState
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
+from driftwarden.keep.construct_placeholders import insert_construct_paths
 from driftwarden.keep.declared_values import find_unset_block, to_declared_value
-from driftwarden.keep.identifiers import DISTINCTIVE
 from driftwarden.keep.pairing import wrap_in_list
 from driftwarden.keep.values import ValuePlanner
 from driftwarden.resources.schema import get_schema
@@ -31,10 +26,6 @@ from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, Redactor
-
-_FRAME: Final = re.compile(r"([^\s(]+\.(?:[cm]?[jt]s|py|java|cs|go):\d+)")
-"""Matches the `file:line` of a stack trace's frame."""
-_LIBRARY: Final = re.compile(r"node_modules|aws-cdk-lib|site-packages|jsii|node:")
 
 
 def is_generated(state: StackState) -> bool:
@@ -63,7 +54,7 @@ def advise(
             advice = f"change {format_path(finding.path)}"
             value = redactor.redact(changes)
 
-    with_construct_paths = _insert_construct_paths(value, scanner.state.records.values())
+    with_construct_paths = insert_construct_paths(value, scanner.state.records.values())
     return advice, redactor.redact(with_construct_paths)
 
 
@@ -163,60 +154,3 @@ def _subtract(value: Any, other: Any) -> Any:
     if value == other or (isinstance(other, list) and value in other):
         return ABSENT
     return value
-
-
-def _insert_construct_paths(value: Any, records: Iterable[ResourceState]) -> Any:
-    """Replace ids and ARNs with `<Shop/Jobs/Resource>` and `<Shop/Jobs/Resource.Arn>`."""
-    placeholders = _build_placeholders(records)
-    longest_first = sorted(placeholders, key=len, reverse=True)
-    alternatives = "|".join(map(re.escape, longest_first))
-    pattern = re.compile(rf"(?<![\w.-])({alternatives})(?![\w-])")
-
-    def replace_ids(leaf: Any) -> Any:
-        if not isinstance(leaf, str):
-            return leaf
-        return pattern.sub(lambda match: placeholders.get(match[0], ""), leaf)
-
-    return map_leaves(value, replace_ids)
-
-
-def _build_placeholders(records: Iterable[ResourceState]) -> dict[str, str]:
-    """Return the placeholder for each id and ARN of the resources."""
-    placeholders = {}
-    # A policy can have the id of its resource. Policies come first, so that the resource overwrites them.
-    for record in sorted(records, key=lambda record: not record.resource_type.endswith("Policy")):
-        construct = record.construct_path or record.logical_id
-        for attribute, text in record.attributes.items():
-            if attribute.endswith("Arn") and isinstance(text, str):
-                placeholders[text] = f"<{construct}.{attribute}>"
-        placeholders[record.source_id or record.physical_id] = f"<{construct}>"
-    return {text: placeholder for text, placeholder in placeholders.items() if DISTINCTIVE.fullmatch(text)}
-
-
-def read_source_lines(assembly: Path) -> dict[str, str]:
-    """Return `file:line` by construct path, for the constructs whose creation a cloud assembly records."""
-    lines = {}
-    for path, entries in _iter_metadata(assembly):
-        traces = [entry for entry in entries if get_value(entry, ("type",)) == "aws:cdk:creationStack"]
-        for text in iter_strings(traces):
-            frame = _FRAME.search(text)
-            if frame and not _LIBRARY.search(text):
-                lines[path] = frame[1]
-                break
-    return lines
-
-
-def _iter_metadata(assembly: Path) -> Iterator[tuple[str, list[object]]]:
-    """Yield each construct path with its metadata entries, including those of the app's stages."""
-    for directory in (assembly, *assembly.glob("assembly-*")):
-        for file in (directory / "manifest.json", *directory.glob("*.metadata.json")):
-            for key, entries in iter_fields(_read_metadata_file(file)):
-                if key.startswith("/") and isinstance(entries, list):
-                    yield key.removeprefix("/"), entries
-
-
-def _read_metadata_file(file: Path) -> Any:
-    with suppress(OSError, ValueError):  # The construct path is enough for the user to find the line.
-        if file.is_file():
-            return json.loads(file.read_bytes())
-    return {}

@@ -11,41 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any
 
 from driftwarden.compare.lossy_text import restore_text
-from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Path
-from driftwarden.core.property_paths import get_value, iter_strings
-from driftwarden.core.unknown_values import UNKNOWN_PATTERN, UNKNOWN_PREFIX, format_unknown, has_unknown
-from driftwarden.secrets import MASK, Redactor
-from driftwarden.state.template.evaluator import Evaluator, is_function, list_variables
+from driftwarden.core.unknown_values import UNKNOWN_PREFIX
+from driftwarden.keep.next_values import NEW_VALUE
+from driftwarden.secrets import MASK
 from driftwarden.state.template.functions import to_text
-from driftwarden.state.template.parser import Template, has_no_echo
-from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, UnknownReasons, collapse
-
-NEW_VALUE: Final = format_unknown("set by the deploy")
-"""Stands for a value that will change, such as the ARN of a new or replaced resource."""
-
-_NEXT_VALUE: Final = "the next value of "
-
-
-def mark_undetermined(reasons: UnknownReasons, subject: str, reason: object) -> str:
-    """Return the token for a value that a deployment may or may not change."""
-    return reasons.add(_NEXT_VALUE + subject, ValueUnavailable(str(reason).rstrip(".")))
-
-
-def mark_new(value: Any) -> Any:
-    """Keep a changed value recognizable as such, even if it is unknown or will be masked."""
-    if not has_unknown(value):
-        return value
-    return collapse([value, NEW_VALUE])
-
-
-def list_undetermined(value: Any) -> list[str]:
-    """Return the results of `mark_undetermined` that a value contains."""
-    tokens = (token for text in iter_strings(value) for token in UNKNOWN_PATTERN.findall(text))
-    return [token for token in tokens if token.startswith(UNKNOWN_PREFIX + _NEXT_VALUE)]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -93,57 +66,3 @@ class DeclarationComparer:
 
 def _is_hidden(value: Any) -> bool:
     return isinstance(value, str) and (value == MASK or UNKNOWN_PREFIX in value)
-
-
-def trace_expression(evaluator: Evaluator, expression: Any, path: Path = ()) -> list[Any]:
-    """Return the expression that yields the value at `path`, followed by everything that it reads.
-
-    Two templates with equal traces give the same value, even if that value is unknown or secret.
-
-    For example, the trace of `!Ref Delay` is `[{"Ref": "Delay"}, "30"]` if that parameter is 30.
-    """
-    for step in path:
-        if is_function(expression) or not isinstance(expression, Mapping):
-            break
-        expression = expression.get(step)
-    return [expression, *_iter_inputs(evaluator, expression, set())]
-
-
-def _iter_inputs(evaluator: Evaluator, node: Any, seen_conditions: set[str]) -> Iterator[Any]:
-    """Yield each function's result, and the variables, mappings and conditions that it reads."""
-    result = ABSENT
-    if is_function(node):
-        result = evaluator.evaluate(node)
-        yield result
-
-    match node:
-        case {"Fn::Sub": str(text)}:
-            yield from (evaluator.evaluate({"Ref": name}) for name in list_variables(text))
-        case {"Fn::Sub": [str(text), Mapping() as local_variables]}:
-            names = [name for name in list_variables(text) if name not in local_variables]
-            yield from (evaluator.evaluate({"Ref": name}) for name in names)
-        case {"Fn::FindInMap": _} if has_unknown(result):
-            yield evaluator.template.mappings
-        case {"Fn::If": [str(name), *_]} | {"Condition": str(name)} if name not in seen_conditions:
-            seen_conditions.add(name)
-            condition = get_value(evaluator.template.conditions, (name,))
-            yield condition
-            yield from _iter_inputs(evaluator, condition, seen_conditions)
-
-    if isinstance(node, Mapping):
-        yield from _iter_inputs(evaluator, list(node.values()), seen_conditions)
-    elif isinstance(node, list):
-        for child in node:
-            yield from _iter_inputs(evaluator, child, seen_conditions)
-
-
-def register_no_echo(template: Template | None, values: Mapping[str, Any], redactor: Redactor) -> None:
-    """Add the default and the given value of each NoEcho parameter to the redactor."""
-    if template is None:
-        return
-    for name, declaration in template.parameters.items():
-        if not has_no_echo(declaration):
-            continue
-        for value in (declaration.get("Default"), values.get(name)):
-            if isinstance(value, str | int) and value != CLOUDFORMATION_MASK and not has_unknown(value):
-                redactor.add_no_echo(str(value))

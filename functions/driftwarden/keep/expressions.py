@@ -23,7 +23,7 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.identifiers import list_inputs
+from driftwarden.keep.expression_inputs import list_inputs
 from driftwarden.keep.pairing import normalize, pair_elements
 from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal

@@ -41,17 +41,13 @@ from driftwarden.keep.checks import (
 )
 from driftwarden.keep.declarations import DeclarationComparer
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.eligibility import (
-    Candidate,
-    build_secret_refusal,
-    check_variables,
-)
+from driftwarden.keep.eligibility import Candidate, build_secret_refusal, check_variables
 from driftwarden.keep.expressions import ExpressionEditor
-from driftwarden.keep.identifiers import StackIdentifiers
 from driftwarden.keep.pairing import normalize
 from driftwarden.keep.references import ReferenceBuilder
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.sam import SamSource, is_sam
+from driftwarden.keep.stack_identifiers import StackIdentifiers
 from driftwarden.keep.values import ValuePlanner
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import ResolvedBaseline, mask_value

@@ -24,8 +24,10 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import iter_fields, iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.identifiers import AWS_TERMS, Identifier, Origin, StackIdentifiers, list_inputs
+from driftwarden.keep.expression_inputs import list_inputs
+from driftwarden.keep.identifiers import AWS_TERMS, Identifier, Origin
 from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.stack_identifiers import StackIdentifiers
 from driftwarden.secrets.entropy import is_opaque
 from driftwarden.state.template.evaluator import is_function, list_variables
 

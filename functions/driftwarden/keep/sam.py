@@ -1,4 +1,4 @@
-"""Expand a SAM template, and find where it declares the values of a generated resource.
+"""Find where a SAM template declares the values of a generated resource.
 
 A scan sees the generated resources, but the file has the SAM resources. For example, an edit of
 `ManagedPolicyArns` in the generated `OrderRole` is written into the `Policies` of the function `Order`.
@@ -6,38 +6,19 @@ A scan sees the generated resources, but the file has the SAM resources. For exa
 
 from __future__ import annotations
 
-import json
-import logging
-import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-import boto3
-
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import ABSENT, Path, Properties
-from driftwarden.core.property_paths import get_value, iter_nodes
+from driftwarden.core.property_paths import get_value
 from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
 from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.sam_transform import SAM_TYPE_PREFIX
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.state.template.inputs import StackInputs
-from driftwarden.state.template.parser import Template, TemplateError, parse_template
+from driftwarden.state.template.parser import Template
 
-SAM_TRANSFORM: Final = "AWS::Serverless-2016-10-31"
-
-_PREFIX: Final = "AWS::Serverless::"
-_UPLOADED: Final = "s3://bucket/key"
-_UPLOADS: Final = {
-    "Api": "DefinitionUri",
-    "Function": "CodeUri",
-    "GraphQLApi": "SchemaUri",
-    "HttpApi": "DefinitionUri",
-    "LayerVersion": "ContentUri",
-    "StateMachine": "DefinitionUri",
-}
-"""The properties whose local path `sam package` replaces."""
 _RENAMED: Final = {
     "AWS::Events::Rule": {"ScheduleExpression": "Schedule", "EventPattern": "Pattern"},
     "AWS::StepFunctions::StateMachine": {
@@ -46,54 +27,6 @@ _RENAMED: Final = {
     },
 }
 """SAM's names for the properties of generated resources, where they differ."""
-
-
-def expand_sam(template: Template, inputs: StackInputs) -> Template:
-    """Apply the SAM transform without any request to AWS.
-
-    Raises:
-        ConfigurationError: The translator is not installed.
-        TemplateError: It rejects the template.
-    """
-    try:
-        from samtranslator.parser.parser import Parser
-        from samtranslator.translator.translator import Translator
-    except ImportError:
-        raise ConfigurationError("A SAM template needs an extra: pip install 'driftwarden[sam]'") from None
-    logging.getLogger("samtranslator").setLevel(logging.CRITICAL)  # Its messages quote the template.
-
-    document = json.loads(json.dumps(template.document))  # The translator changes its input.
-    for node in iter_nodes(document):
-        if isinstance(node, dict) and isinstance(node.get("Fn::GetAtt"), str):
-            node["Fn::GetAtt"] = node["Fn::GetAtt"].split(".", 1)
-    _replace_local_paths(document)
-
-    session = boto3.Session(region_name=inputs.pseudo_parameters["AWS::Region"])
-    try:
-        expanded = Translator(None, Parser(), boto_session=session).translate(
-            document, dict(inputs.parameters), get_managed_policy_map=dict
-        )
-    except Exception as error:
-        messages = [cause.message for cause in getattr(error, "causes", ())]
-        names = re.findall(r"Resource with id \[(\w+)\]", str(messages))
-        subject = ", ".join(dict.fromkeys(names)) or "the template"
-        raise TemplateError(
-            f"The SAM translator rejects {subject}. Run `sam validate` for details."
-        ) from None
-    return parse_template(json.dumps(expanded))
-
-
-def _replace_local_paths(document: dict[str, Any]) -> None:
-    """Insert placeholders for what `sam package` uploads, because the translator rejects local paths."""
-    for resource in document["Resources"].values():
-        kind = resource["Type"].removeprefix(_PREFIX)
-        properties = resource.get("Properties") or {}
-        if kind == "Application":  # The translator would ask the application repository for it.
-            properties["Location"] = "https://bucket.s3.amazonaws.com/key"
-        elif kind == "Function" and properties.get("PackageType") == "Image":
-            properties.setdefault("ImageUri", "image")
-        elif _UPLOADS.get(kind) in properties or (kind == "Function" and "InlineCode" not in properties):
-            properties[_UPLOADS[kind]] = _UPLOADED
 
 
 class SamSource:
@@ -194,7 +127,7 @@ def is_sam(template: Template, logical_id: str) -> bool:
     """Return whether a resource of the expanded template is generated from a SAM resource."""
     if logical_id not in template.resources:
         return True
-    return bool(template.resources[logical_id]["Type"].startswith(_PREFIX))
+    return bool(template.resources[logical_id]["Type"].startswith(SAM_TYPE_PREFIX))
 
 
 def _rebase(own: Any, old: Any, new: Any) -> Any:

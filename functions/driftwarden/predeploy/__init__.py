@@ -2,7 +2,7 @@
 
 `check.py` is the entry point. The steps are:
 
-1. `assembly.py` or `new_stack.py` reads what the deployment would send.
+1. `assembly.py` or `change_sets.py` reads what the deployment would send.
 2. A scan finds the manual edits of the deployed stacks.
 3. `deployment.py`, `update.py` and `resource_changes.py` work out what the deployment does to each resource.
 4. `verdicts.py` decides what that means for each edit.

@@ -17,7 +17,7 @@ from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Properties, StackRef, StackState
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import ResourceChange
-from driftwarden.keep.declarations import register_no_echo
+from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import Deployment
 from driftwarden.predeploy.new_stack import NewStack

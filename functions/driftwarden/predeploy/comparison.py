@@ -15,7 +15,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.keep.declarations import DeclarationComparer, list_undetermined, trace_expression
+from driftwarden.keep.declarations import DeclarationComparer
+from driftwarden.keep.next_values import list_undetermined
+from driftwarden.keep.traces import trace_expression
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.secrets.mask import get_nested_value
 from driftwarden.state.template.evaluator import Evaluator

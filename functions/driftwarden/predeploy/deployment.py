@@ -13,10 +13,14 @@ from typing import Any
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.model import Properties, StackRef, StackState
 from driftwarden.keep.changes import WHOLE_RESOURCE, Action, ResourceChange
-from driftwarden.predeploy.deployed import AccountAccess, DeployedStack, wrap_deployed_state
+from driftwarden.predeploy.deployed import AccountAccess, DeployedStack
+from driftwarden.predeploy.deployed_cdkd import CdkdStack
+from driftwarden.predeploy.deployed_cloudformation import CloudFormationStack
 from driftwarden.predeploy.nested_stacks import describe_nested
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.update import StackUpdate
+from driftwarden.state.cloudformation.source import CloudFormationSource
+from driftwarden.state.store import StateStore
 from driftwarden.state.template.resolver import limit_recursion
 from driftwarden.state.template.stack_outputs import OutputReference
 
@@ -56,7 +60,7 @@ class Deployment:
         if ref not in self.states:
             raise StateUnreadable(f"Stack {ref.name} is not deployed, or could not be loaded.")
         if ref not in self._updates:
-            deployed = wrap_deployed_state(self.states[ref], self.access)
+            deployed = _wrap_deployed_state(self.states[ref], self.access)
             if ref in self.roots:
                 new = self.roots[ref]
             else:
@@ -123,3 +127,12 @@ def _split(ref: StackRef) -> tuple[StackRef, str]:
     """Return the parent `Shop` and the logical id `Jobs` for the nested stack `Shop~Jobs`."""
     parent, _, logical_id = ref.name.rpartition("~")
     return replace(ref, name=parent), logical_id
+
+
+def _wrap_deployed_state(state: StackState, access: AccountAccess) -> DeployedStack:
+    """Return the view of a loaded stack. Raises StateError if its template cannot be read."""
+    if isinstance(access.source, CloudFormationSource):
+        return CloudFormationStack(state, access, access.source)
+    if isinstance(access.source, StateStore):
+        return CdkdStack(state, access, access.source)
+    raise TypeError(access.source.kind)

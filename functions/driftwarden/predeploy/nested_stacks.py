@@ -16,13 +16,8 @@ from driftwarden.core.errors import StateUnreadable
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value, overlaps
-from driftwarden.keep.changes import (
-    ResourceChange,
-)
-from driftwarden.keep.declarations import (
-    mark_new,
-    mark_undetermined,
-)
+from driftwarden.keep.changes import ResourceChange
+from driftwarden.keep.next_values import mark_new, mark_undetermined
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.update import StackUpdate

@@ -1,4 +1,4 @@
-"""What a deployment would send for one stack, and how to get that from a change set."""
+"""What a deployment would send for one stack."""
 
 from __future__ import annotations
 
@@ -7,15 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from driftwarden.core.errors import StateError, StateUnreadable
-from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.state.cloudformation.api import StackApi
-from driftwarden.state.cloudformation.description import StackDescription
-from driftwarden.state.template.inputs import StackInputs
-from driftwarden.state.template.parser import Template, parse_template
-
-_NO_CHANGES = ("didn't contain changes", "No updates are to be performed")
-"""The status reasons with which CloudFormation fails a change set that would change nothing."""
+from driftwarden.state.template.parser import Template
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,59 +52,3 @@ class NewStack:
     def is_change_set(self) -> bool:
         """Whether it comes from a change set, for which CloudFormation has already found the changes."""
         return self.listed_changes is not None
-
-
-def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
-    """Read a change set, whose template has its transforms expanded.
-
-    Args:
-        api: CloudFormation in the stack's region.
-        stack: The stack's name or ARN.
-        name: The change set's name or ARN.
-
-    Raises:
-        StateError: The change set is missing, unreadable or not ready.
-    """
-    change_set = api.describe_change_set(stack, name)
-    status_reason = change_set.get("StatusReason", "")
-    if change_set["Status"] == "FAILED" and any(text in status_reason for text in _NO_CHANGES):
-        return NewStack(
-            name=change_set["StackName"], region=api.region, listed_changes={}, find_nested=_find_unchanged
-        )
-    if change_set["Status"] != "CREATE_COMPLETE":
-        raise StateError(
-            f"Change set {format_untrusted(name)} is {change_set['Status']}. Use one that is CREATE_COMPLETE."
-        )
-    if change_set.get("ExecutionStatus", "").startswith(("OBSOLETE", "EXECUTE_")):
-        raise StateError(f"Change set {format_untrusted(name)} can no longer be executed. Create a new one.")
-
-    changes = {}
-    for entry in change_set["Changes"]:
-        if change := entry.get("ResourceChange"):
-            changes[change["LogicalResourceId"]] = change
-
-    def find_nested(logical_id: str, url: str) -> NewStack | None:
-        if logical_id not in changes:
-            return _find_unchanged(logical_id, url)
-        if not (nested := changes[logical_id].get("ChangeSetId")):
-            raise StateUnreadable("Create the change set with --include-nested-stacks.")
-        return read_change_set(api, changes[logical_id]["PhysicalResourceId"], nested)
-
-    tags = None
-    if "Tags" in change_set:
-        tags = StackDescription(change_set).tags
-    inputs = StackInputs.from_description(change_set, {})
-    return NewStack(
-        name=change_set["StackName"],
-        region=api.region,
-        template=parse_template(api.get_template(stack, name)),
-        parameters=inputs.parameters,
-        resolved_parameters=inputs.resolved_parameters,
-        tags=tags,
-        listed_changes={key: change.get("Replacement") == "True" for key, change in changes.items()},
-        find_nested=find_nested,
-    )
-
-
-def _find_unchanged(_logical_id: str, _url: str) -> NewStack:
-    return NewStack(listed_changes={}, find_nested=_find_unchanged)

@@ -16,15 +16,8 @@ from typing import TYPE_CHECKING, Any
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps
-from driftwarden.keep.changes import (
-    Action,
-    ResourceChange,
-)
-from driftwarden.keep.declarations import (
-    NEW_VALUE,
-    mark_new,
-    mark_undetermined,
-)
+from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.keep.next_values import NEW_VALUE, mark_new, mark_undetermined
 from driftwarden.predeploy.comparison import UNCHANGED, TemplateComparer
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack

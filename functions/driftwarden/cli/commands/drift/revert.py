@@ -10,17 +10,16 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import count
 from typing import Final
 
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
+from driftwarden.cli.commands.drift.remaining import print_remaining_drift
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path, matches_path
 from driftwarden.core.model import Outcome, Path, StackRef
@@ -28,9 +27,9 @@ from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation import text
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
-from driftwarden.remediation.model.plan import PlanContent, RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.scan.stack import StackScanDetails, scan_stacks
+from driftwarden.scan.stack import StackScanDetails
 
 PARTIAL: Final = 2
 """Exit code of a revert that failed for, or refused, some resources."""
@@ -77,7 +76,7 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
             return PARTIAL
         return SUCCESS
 
-    _print_remaining_drift(session, scanned, results)
+    print_remaining_drift(session, scanned, results)
     kept_count = _count_kept_values(plan, with_removals=options.remove_undeclared)
     summary = text.render_summary(results, plan.refused, kept_count)
     session.out.print_lines([*text.render_follow_ups(results), summary])
@@ -90,7 +89,7 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
 
 def report_nothing_to_revert(session: CommandSession, scanned: StackScanDetails) -> int:
     """Print the open findings of a stack that needs no revert, and return the exit code."""
-    _print_remaining_drift(session, scanned, results=[])
+    print_remaining_drift(session, scanned, results=[])
     return _check_selected_paths(session, scanned.report, scanned.settings.only, jobs=[])
 
 
@@ -155,33 +154,6 @@ def _may_still_differ(
         return True  # The rest of the path may be mistyped.
     was_compared = not resource.cause and resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED)
     return not was_compared
-
-
-def _print_remaining_drift(
-    session: CommandSession, scanned: StackScanDetails, results: Sequence[RevertResult]
-) -> None:
-    """Rescan the resources that were updated or only partly selected, and print all open findings."""
-    findings = scanned.report.findings
-    settings = scanned.settings
-    updated = {result.logical_id for result in results}
-    partly_selected = {name for name, paths in settings.only.paths.items() if paths}
-    stale = updated | partly_selected
-    if stale:
-        settings = replace(settings, only=ResourceSelector(paths=dict.fromkeys(stale, ())))
-        (report,) = scan_stacks(
-            [scanned.scanner.state], session.clients, settings=settings, redactor=session.redactor
-        )
-        findings = (*(finding for finding in findings if finding.logical_id not in stale), *report.findings)
-        if any(map(is_incomplete, report.resources)):
-            session.out.print_lines(text.render_not_compared(report))
-
-    # AWS accepted these reverts, and may still apply them.
-    pending = set()
-    for result in results:
-        if result.status is RevertStatus.UNCONFIRMED:
-            pending |= {(result.logical_id, finding.path) for finding in result.remaining}
-    remaining = [finding for finding in findings if (finding.logical_id, finding.path) not in pending]
-    session.out.print_lines(text.render_remaining_drift(remaining))
 
 
 def _execute_revert(

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from typing import Final
 
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.cli.commands.explain import ExplainOptions
+from driftwarden.cli.commands.explain.authors import find_authors
+from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.cli.commands.explain.live_values import print_live_properties
 from driftwarden.cli.commands.explain.stack import explain_stack
-from driftwarden.cli.commands.explain.text import ResourceDetails, format_explanation
+from driftwarden.cli.commands.explain.text import format_explanation
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding
 from driftwarden.cli.lookup.resources import get_readable_resource
@@ -25,15 +25,9 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, PublishError, ReadError, UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
-from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Finding, StackReport
-from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.findings import StackReport
 from driftwarden.core.model import NotComparedCause, StackId, StackRef
-from driftwarden.findings.digests import identify_value
-from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
-from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
@@ -156,7 +150,7 @@ def _scan(
 
     events = open_event_history(bucket, session.clients)
     attributor = Attributor(state=state, findings=scan.report.findings, events=events)
-    authors = _find_authors(session, attributor, scan.report.findings, stored.history)
+    authors = find_authors(session, attributor, scan.report.findings, stored.history)
 
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     return ResourceDetails(
@@ -165,38 +159,6 @@ def _scan(
         decisions=explain_result(scan.results[0]),
         authors=authors,
     )
-
-
-def _find_authors(
-    session: CommandSession,
-    attributor: Attributor,
-    findings: Sequence[Finding],
-    history: FindingHistory | None,
-) -> dict[str, tuple[ChangeActor | None, str]]:
-    """Return the author of each finding, if any, and the error of its lookup, by path."""
-    redact = session.redactor.sanitize_text
-    now = format_timestamp(datetime.now(UTC))
-    open_findings = {}
-    if history:
-        open_findings = {history.get_id(item): item for item in history.open_findings}
-
-    authors: dict[str, tuple[ChangeActor | None, str]] = {}
-    for finding in sort_findings(findings):
-        path = format_path(finding.path)
-        tracked = open_findings.get(finding.id)
-        if tracked is None or tracked.digest != identify_value(finding):
-            # No scanner has seen this value, so the edit came after its last read.
-            last_read = ""
-            if history:
-                last_read = history.get_read_time(finding.logical_id)
-            authors[path] = attributor.find_author(finding, last_read, now, redact)
-        elif tracked.attribution.who:
-            authors[path] = (tracked.attribution.who, "")
-        else:
-            authors[path] = attributor.find_author(
-                finding, tracked.attribution.edited_after, tracked.timeline.since, redact
-            )
-    return authors
 
 
 def _build_from_report(session: CommandSession, scan: ScanReport, logical_id: str) -> ResourceDetails:

@@ -3,28 +3,24 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
+from driftwarden.cli.commands.explain.details import ResourceDetails
+from driftwarden.cli.commands.explain.next_steps import iter_next_steps
 from driftwarden.compare.explain import Verdict
-from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.findings import Finding, Kind, ResourceResult, StackReport
+from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.display import format_resource, sort_findings
-from driftwarden.reports.document import ScannerInfo
-from driftwarden.reports.next_steps import NextStep, StackCommands
+from driftwarden.reports.next_steps import StackCommands
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.text import format_report
-from driftwarden.scan.decisions import Explanation
-from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
@@ -32,34 +28,6 @@ _NO_EVENT: Final = (
     "no matching CloudTrail event (events take minutes to appear; "
     "data events and events older than 90 days are not available)"
 )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ResourceDetails:
-    """The redacted facts about one resource.
-
-    Attributes:
-        report: A new or stored scan, limited to the resource.
-        finding_id: The finding that was asked for, whose advice comes first.
-        history: The stack's finding history, or None without a deployment.
-        authors: The author of each finding, if any, and the error of its lookup, by path.
-    """
-
-    report: StackReport
-    logical_id: str
-    finding_id: str = ""
-    decisions: Sequence[Explanation] = ()
-    history: FindingHistory | None = None
-    authors: Mapping[str, tuple[ChangeActor | None, str]] = field(default_factory=dict)
-    report_url: str = ""
-    scanner: ScannerInfo | None = None
-
-    @property
-    def tracked(self) -> list[TrackedFinding]:
-        """The resource's open and ended findings in the history."""
-        if not self.history:
-            return []
-        return [f for f in self.history.findings if f.logical_id == self.logical_id]
 
 
 def format_explanation(
@@ -83,7 +51,7 @@ def format_explanation(
         paths = ", ".join(dict.fromkeys(re.sub(r"\[\d+\]", "[*]", path) for path in unchecked))
         yield from _format_section("NOT CHECKED", [f"{paths} (--verbose gives the reasons)"], "dim")
 
-    steps = _list_next_steps(details, commands, findings)
+    steps = iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
     yield from _format_section(
         "IGNORE RULES", _format_rules(report.ref.name, [f for f in findings if f.path])
@@ -151,62 +119,6 @@ def _format_authors(details: ResourceDetails) -> Iterator[str]:
             yield f"  {actor.url}"
         else:
             yield prefix + (error or _NO_EVENT)
-
-
-def _list_next_steps(
-    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
-) -> Iterator[NextStep]:
-    yield from commands.iter_remediation_steps(findings)
-    yield from _offer_keep(details, commands, findings)
-    if findings:
-        yield NextStep("Deploying the same template does not undo a change")
-    if findings and details.scanner:
-        yield NextStep("To confirm the result now", commands.format_stack_command("scan"))
-    for resource in details.report.resources:
-        if resource.cause is not None:
-            reason = resource.reason.rstrip(".") or "scan again"
-            yield NextStep(f"Not fully compared ({resource.cause.value}): {reason}")
-        if resource.outcome is Outcome.NOT_SUPPORTED:
-            yield NextStep("This resource type is not supported. Check it in the AWS console")
-        if resource.outcome is Outcome.CLEAN and not findings:
-            yield NextStep(_explain_clean_result(details))
-
-
-def _offer_keep(
-    details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
-) -> Iterator[NextStep]:
-    """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
-    ref = commands.ref
-    # Only an acceptance has a time, `at`. An accepted value still belongs in the template.
-    accepted = [f for f in details.report.findings if f.suppression and f.suppression.at]
-    values = [item for item in (*findings, *accepted) if item.path and item.kind is not Kind.ADDITION]
-    if not values or commands.tool or commands.failed_status:
-        return
-    finding = values[0]
-    if finding.severity.is_leaked_key:
-        return
-
-    arguments = ["keep", ref.name]
-    is_app = ref.source is SourceKind.CDKD or any(item.construct_path for item in details.report.resources)
-    if is_app:
-        purpose = "To see what to set in the CDK app"
-    else:
-        purpose = "To write it into your template (prints a diff)"
-        arguments += ["--template", "template.yaml"]
-    arguments += ["--only", finding.id, "--stack-region", ref.region]
-    arguments += [*SOURCE_ADVICE[ref.source].options, *commands.options]
-    yield NextStep(purpose, format_cli_command(commands.deployment, *arguments))
-
-
-def _explain_clean_result(details: ResourceDetails) -> str:
-    """Return the advice for a clean resource, which may still have an open finding in the history."""
-    if details.history is None or not details.history.updated_at:
-        return f"{NOT_CHECKED} To check them, use the account, region and --deployment of the scanner"
-    if any(item.is_open for item in details.tracked):
-        return "The scanner's finding is still open, but this check did not see it. Confirm with a new scan"
-    if details.report.findings:
-        return "The differences above are suppressed. Review whether they are still intended"
-    return "No action is needed"
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:

@@ -7,41 +7,33 @@ has its own template, so each of its edits is refused with the command that keep
 
 from __future__ import annotations
 
-import shlex
 import shutil
 import stat
 import tempfile
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from driftwarden.cli.commands.keep import KeepOptions
+from driftwarden.cli.commands.keep.nested_stacks import add_nested_stack, find_nested_file, load_nested_stacks
 from driftwarden.cli.commands.keep.output import print_keep_report
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scanner_data import add_snapshots, find_reports_bucket
 from driftwarden.cli.lookup.selectors import apply_selector, parse_selectors, warn_unmatched_paths
 from driftwarden.cli.lookup.stacks import StackSearch
-from driftwarden.cli.lookup.states import load_states
-from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session, warn_about_stack
-from driftwarden.core.errors import DriftwardenError, StateError, UsageError
+from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.exit_codes import is_fully_compared, is_incomplete
-from driftwarden.core.findings import StackReport, SuppressionKind
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.findings import StackReport
+from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.text_files import encode_like, read_text
-from driftwarden.keep.advice import is_generated, read_source_lines
-from driftwarden.keep.declarations import register_no_echo
+from driftwarden.keep.advice import is_generated
 from driftwarden.keep.diff import format_diff
-from driftwarden.keep.report import (
-    KeepReport,
-    KeepResult,
-    Status,
-    advise_program,
-    patch_template,
-)
+from driftwarden.keep.no_echo import register_no_echo
+from driftwarden.keep.report import Status, advise_program, patch_template
+from driftwarden.keep.source_lines import read_source_lines
 from driftwarden.reports.display import format_resource
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_with_details
@@ -94,8 +86,8 @@ def run_keep(options: KeepOptions) -> int:
     for child in nested_reports:
         template = options.template
         if not is_generated(state):
-            template = _find_nested_file(file, ref, child.ref)
-        report = _add_nested_stack(report, child, template)
+            template = find_nested_file(file, ref, child.ref)
+        report = add_nested_stack(report, child, template)
 
     is_written = options.write and bool(report.text)
     print_keep_report(session.out, report, diff, source_lines, is_written=is_written)
@@ -125,54 +117,13 @@ def _scan(
     """Return the scan of a stack, and the reports of its nested stacks."""
     nested = []
     if with_nested:
-        nested = _load_nested(session, state.ref)
+        nested = load_nested_stacks(session, state.ref)
     readable = [item for item in nested if isinstance(item, StackState)]
     unreadable = [item for item in nested if isinstance(item, StackReport)]
     scan, *nested_scans = scan_with_details(
         [state, *readable], session.clients, settings=settings, redactor=session.redactor
     )
     return scan, [item.report for item in nested_scans] + unreadable
-
-
-def _load_nested(session: CommandSession, ref: StackRef) -> list[StackState | StackReport]:
-    try:
-        return load_states(session, session.store.list_nested(ref), raise_errors=False)
-    except StateError as error:
-        session.out.warn(f"The nested stacks were not checked: {error}")
-        return []
-
-
-def _find_nested_file(file: Path, parent: StackRef, child: StackRef) -> Path:
-    """Follow the local paths that `aws cloudformation package` and SAM accept. Otherwise return `FILE`."""
-    # The name of a nested stack is `Parent~LogicalId~LogicalId`.
-    logical_ids = child.name.removeprefix(parent.name).split("~")[1:]
-    with suppress(DriftwardenError, LookupError, OSError, TypeError):
-        for name in logical_ids:
-            properties = dict(parse_template(read_text(file)).resources[name]["Properties"])
-            file = file.parent / (properties.get("TemplateURL") or properties["Location"])
-        if file.is_file():
-            return file
-    return Path("FILE")
-
-
-def _add_nested_stack(report: KeepReport, child: StackReport, template: Path | None) -> KeepReport:
-    """Name each edit of a nested stack with the command that keeps it."""
-    ref = child.ref
-    arguments = ["driftwarden", "keep", ref.name]
-    if template:
-        arguments += ["--template", str(template)]
-    arguments += ["--stack-region", ref.region, *list_scan_arguments()]
-    reason = f"It is in a nested stack, which has its own template. Run `{shlex.join(arguments)}`."
-    edits = [
-        KeepResult(finding=item, status=Status.REFUSED, reason=reason)
-        for item in child.findings
-        if not item.suppression or item.suppression.kind is SuppressionKind.ACCEPTANCE
-    ]
-    if all(map(is_fully_compared, child.resources)):
-        gaps = []
-    else:
-        gaps = [ref.name]
-    return replace(report, results=[*report.results, *edits], not_compared=[*report.not_compared, *gaps])
 
 
 def _check_scan(session: CommandSession, scan: StackScanDetails, only: ResourceSelector) -> list[str]:

@@ -17,9 +17,10 @@ from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, StateNotFound, UsageError
 from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.predeploy.change_sets import read_change_set
 from driftwarden.predeploy.check import check_deployment
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
-from driftwarden.predeploy.new_stack import NewStack, read_change_set
+from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.report import StackPrediction, compute_exit_code
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state.cloudformation.api import StackApi
