@@ -7,6 +7,7 @@ from typing import Any
 
 from driftwarden.compare import name_rules
 from driftwarden.compare.canonical import scalars
+from driftwarden.core.model import UNKNOWN
 
 
 def is_empty(value: Any) -> bool:
@@ -31,3 +32,17 @@ def has_enabled_false(block: Mapping[str, Any]) -> bool:
         name_rules.ENABLED_FLAG.search(key) and scalars.stringify_scalar(value) == "false"
         for key, value in block.items()
     )
+
+
+def is_deeply_empty(value: Any) -> bool:
+    """Return whether a value is None, empty or UNKNOWN, or contains only such values."""
+    if isinstance(value, Mapping):
+        return all(map(is_deeply_empty, value.values()))
+    if isinstance(value, list):
+        return all(map(is_deeply_empty, value))
+    return value is None or value == "" or value is UNKNOWN
+
+
+def is_false_or_empty(value: Any) -> bool:
+    """Return whether a value is false, also as a string, or is deeply empty."""
+    return value is False or str(value).lower() == "false" or is_deeply_empty(value)

@@ -14,11 +14,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from driftwarden.compare.absence import is_equivalent_to_absent, is_required_scalar, is_unset
-from driftwarden.compare.blocks import is_empty
+from driftwarden.compare.blocks import is_deeply_empty, is_empty
 from driftwarden.compare.canonical.document import is_json
 from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.documents import parse_documents
 from driftwarden.compare.explain import (
     Verdict,

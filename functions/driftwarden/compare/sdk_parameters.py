@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.registry import get_declared_properties

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.sdk_parameters import (

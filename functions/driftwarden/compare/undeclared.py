@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from driftwarden.compare import name_rules
 from driftwarden.compare.absence import is_unset
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Verdict, record_decision, trace_elements
 from driftwarden.compare.rules import WILDCARD, PropertyContext

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.elements import get_property
+from driftwarden.compare.template_validation import list_template_violations
 from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.compare.validation import list_template_violations
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind

@@ -13,7 +13,8 @@ from driftwarden.secrets.findings import build_finding, mask_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
 from driftwarden.secrets.request_values import redact_request_values
-from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver, get_required_reads
+from driftwarden.secrets.required_reads import get_required_reads
+from driftwarden.secrets.resolve import LiveResolver, OfflineResolver, ReferenceResolver
 from driftwarden.secrets.resolve_baseline import resolve_baseline
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 

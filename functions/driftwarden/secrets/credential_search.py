@@ -11,12 +11,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import Properties
-from driftwarden.secrets.credentials import (
-    CREDENTIAL_PROPERTIES,
-    find_secret_value_field,
-    is_reference_or_mask,
-    is_secret_argument,
-)
+from driftwarden.secrets.credential_positions import find_secret_value_field, is_secret_argument
+from driftwarden.secrets.credentials import CREDENTIAL_PROPERTIES, is_reference_or_mask
 from driftwarden.secrets.embedded import parse_embedded_json
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.names import NON_SECRET_PARENTS, is_named_like_secret

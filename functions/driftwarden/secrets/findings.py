@@ -21,7 +21,8 @@ from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, 
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
 from driftwarden.secrets.aliases import map_path_keys
-from driftwarden.secrets.credentials import is_in_secret_pair, mask_credentials
+from driftwarden.secrets.credential_positions import is_in_secret_pair
+from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.mask import SecretMask, apply_mask, get_mask_at, get_nested_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import MASK
@@ -135,7 +136,7 @@ def mask_path(difference: Difference, baseline: ResolvedBaseline, record: Resour
         if key != get_element_key(prop, element):
             path = (*path[:-1], strip_fingerprints(key or MASK))
     path = add_target(path, difference.target)
-    path = map_path_keys(path, lambda name: baseline.original_keys.get(name, name))
+    path = map_path_keys(path, lambda name: baseline.reference_by_secret_key.get(name, name))
     return baseline.redactor.redact_path(path)
 
 
@@ -208,7 +209,9 @@ def _mask_expected(path: Path, value: Any, baseline: ResolvedBaseline, mask: Sec
         return value
     if get_nested_value(baseline.values, path) == value:
         return get_nested_value(baseline.display_values, path)
-    return apply_mask(_restore_references(value, baseline), mask, frozenset(baseline.originals.values()))
+    return apply_mask(
+        _restore_references(value, baseline), mask, frozenset(baseline.reference_by_secret.values())
+    )
 
 
 def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
@@ -216,7 +219,7 @@ def _restore_references(value: Any, baseline: ResolvedBaseline) -> Any:
 
     def restore(leaf: Any) -> Any:
         if isinstance(leaf, SecretText):
-            return baseline.originals.get(leaf, MASK)
+            return baseline.reference_by_secret.get(leaf, MASK)
         if leaf is UNKNOWN:
             return MASK
         return leaf
@@ -236,4 +239,6 @@ def _redact_value(value: Any, path: Path, baseline: ResolvedBaseline, record: Re
         # The pair's name is outside `value`, so mask it as if it stood under a credential's name.
         value = mask_credentials(value, ("Password",), "", format_mask)
     value = mask_credentials(value, path, record.resource_type, format_mask)
-    return baseline.redactor.redact(map_keys(value, lambda key: baseline.original_keys.get(key, key)))
+    return baseline.redactor.redact(
+        map_keys(value, lambda key: baseline.reference_by_secret_key.get(key, key))
+    )

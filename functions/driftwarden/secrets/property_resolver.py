@@ -62,8 +62,8 @@ class PropertyResolver:
 
     Attributes:
         unresolved: The values that could not be resolved, and why.
-        originals: The recorded form of each resolved secret string.
-        original_keys: The recorded form of each resolved secret map key.
+        reference_by_secret: The recorded form of each resolved secret string.
+        reference_by_secret_key: The recorded form of each resolved secret map key.
         unwritable: Why a document cannot be reverted, by property name.
         reference_texts: The recorded strings at secret paths that may be shown.
     """
@@ -72,8 +72,8 @@ class PropertyResolver:
         self, record: ResourceState, resolutions: Mapping[str, Resolution], substituted: SubstitutedProperties
     ) -> None:
         self.unresolved = UnresolvedValues(record.resource_type)
-        self.originals: dict[str, str] = {}
-        self.original_keys: dict[str, str] = {}
+        self.reference_by_secret: dict[str, str] = {}
+        self.reference_by_secret_key: dict[str, str] = {}
         self.unwritable: dict[str, str] = {}
         self.reference_texts: set[str] = set()
         self._type = record.resource_type
@@ -137,7 +137,7 @@ class PropertyResolver:
         if not resolved.is_secret:
             return ResolvedNode(resolved.text, resolved.text)
         self.reference_texts.add(raw)
-        self.originals[resolved.text] = raw
+        self.reference_by_secret[resolved.text] = raw
         return ResolvedNode(SecretText(resolved.text), raw, FULL_MASK)
 
     def _mark_unknown_secret(self, raw: str, path: Path) -> ResolvedNode:
@@ -199,7 +199,7 @@ class PropertyResolver:
         if resolved is None:
             return None
         if resolved.is_secret:
-            self.original_keys[resolved.text] = key
+            self.reference_by_secret_key[resolved.text] = key
         return resolved.text
 
     def _resolve_list(self, raw: list[Any] | tuple[Any, ...], path: Path) -> ResolvedNode:

@@ -48,7 +48,7 @@ class Redactor:
     are not searched for; `build_finding` masks those by path.
 
     Attributes:
-        sources: What was already searched for secrets, so that nested stacks do not search it again.
+        searched_sources: What was already searched for secrets, so that nested stacks do not search it again.
     """
 
     def __init__(self) -> None:
@@ -118,7 +118,7 @@ class Redactor:
     def clear(self) -> None:
         """Discard all secrets and references, and rotate the fingerprint key."""
         with self._lock:
-            self.sources: set[object] = set()
+            self.searched_sources: set[object] = set()
             self._added: set[tuple[str, str]] = set()
             self._known_values: set[str] = set()
             self._whole_values: set[str] = set()

@@ -1,14 +1,9 @@
-"""Resolve dynamic references to their current values.
-
-A *token* is the text of a reference, such as `{{resolve:secretsmanager:db}}`. Its *source* is the secret or
-parameter to fetch. A token is *needed* unless it is used only where AWS returns nothing to compare it with.
-"""
+"""Resolve dynamic references, which are tokens such as `{{resolve:secretsmanager:db}}`, to their values."""
 
 from __future__ import annotations
 
 import json
 import threading
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
@@ -17,7 +12,6 @@ from functools import cache, partial
 from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import NotComparedCause, Properties, ResourceState, StackRef, StackState
 from driftwarden.secrets.collect import register_recorded_secrets
@@ -31,19 +25,21 @@ from driftwarden.secrets.fetch import (
     group_into_batches,
     list_earlier_versions,
 )
-from driftwarden.secrets.mask import get_nested_value
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.references import (
     REFERENCE_PATTERN,
     SECRETS_MANAGER,
     DynamicReference,
-    RegionProblem,
     get_name_hint,
-    get_reference_region,
-    iter_tokens,
     list_references,
-    may_contain_secrets,
     parse_reference,
+)
+from driftwarden.secrets.required_reads import (
+    build_refusal,
+    get_needed_tokens,
+    get_record_tokens,
+    iter_stack_references,
+    locate_source,
 )
 
 _MAX_WORKERS: Final = 8
@@ -140,7 +136,7 @@ class LiveResolver:
     def _iter_earlier_versions(
         self, reference: DynamicReference, state: StackState
     ) -> Iterator[ResolvedReference]:
-        source = _locate_source(reference, state)
+        source = locate_source(reference, state)
         if not (isinstance(source, SecretSource) and source.batchable):
             return
         versions = [source.select_version(version) for version in reference.provenance.versions]
@@ -160,7 +156,7 @@ class LiveResolver:
         `only_needed` omits the secrets that no comparison needs. It is safe if no live text is reported.
         """
         register_recorded_secrets(state.records.values(), self.redactor)
-        references = list(dict.fromkeys(_iter_stack_references(state, only_needed=only_needed)))
+        references = list(dict.fromkeys(iter_stack_references(state, only_needed=only_needed)))
         self._start_fetches(references, state)
         self.redactor.add_references(reference.text for reference in references)
         for reference in references:
@@ -170,8 +166,8 @@ class LiveResolver:
         with self._lock:
             if state.ref not in self._prefetched_stacks:
                 self._prefetched_stacks.add(state.ref)
-                references = [*references, *_iter_stack_references(state, only_needed=True)]
-            sources = (_locate_source(reference, state) for reference in references)
+                references = [*references, *iter_stack_references(state, only_needed=True)]
+            sources = (locate_source(reference, state) for reference in references)
             readable = {source for source in sources if isinstance(source, SecretSource)}
             for group in group_into_batches(readable - self._fetches.keys()):
                 future = self._pool.submit(fetch_secrets, self._clients, group)
@@ -181,14 +177,14 @@ class LiveResolver:
     def _await_resolution(
         self, reference: DynamicReference, state: StackState, resolved_at: datetime | None = None
     ) -> Resolution:
-        source = _locate_source(reference, state)
+        source = locate_source(reference, state)
         if isinstance(source, UnresolvedReference):
             return source
         with self._lock:
             future = self._fetches[source]
         fetched = future.result()[source]
         if isinstance(fetched, UnresolvedReference):
-            return replace(_build_refusal(reference, fetched.reason), is_unavailable=fetched.is_unavailable)
+            return replace(build_refusal(reference, fetched.reason), is_unavailable=fetched.is_unavailable)
         if fetched.secret:
             self.redactor.add(fetched.text, get_name_hint(reference))
         if resolved_at and fetched.modified_at and fetched.modified_at > resolved_at:
@@ -207,88 +203,18 @@ ReferenceResolver: TypeAlias = LiveResolver | OfflineResolver
 """
 
 
-def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
-    """Return the distinct dynamic references in a resource's template and observed properties."""
-    if not may_contain_secrets(record):
-        return ()
-    property_maps = (record.properties, record.observed or {})
-    return tuple(dict.fromkeys(token for properties in property_maps for token in iter_tokens(properties)))
-
-
-def get_needed_tokens(record: ResourceState, live: Properties | None) -> tuple[str, ...]:
-    """Return the references that a comparison needs. One that is used only at write-only paths is left out.
-
-    Args:
-        record: The resource's state.
-        live: The live properties, or {} before the read. With None, all references are returned.
-    """
-    tokens = get_record_tokens(record)
-    if not tokens or live is None:
-        return tokens
-
-    unneeded: Counter[str] = Counter()
-    for path in list_unneeded_paths(record, live):
-        unneeded.update(iter_tokens(get_nested_value(record.properties, path)))
-    if not unneeded:
-        return tokens
-
-    elsewhere = Counter(iter_tokens(record.properties)) - unneeded
-    return tuple(token for token in tokens if token in elsewhere or token not in unneeded)
-
-
-def get_required_reads(state: StackState) -> tuple[SecretSource, ...]:
-    """Return the secrets and parameters that a scan of a stack needs, sorted and deduplicated.
-
-    The batch actions are optional: without them, secrets are read individually. `kms:Decrypt` is needed only
-    for values encrypted with a customer managed key.
-    """
-    sources = (_locate_source(item, state) for item in _iter_stack_references(state, only_needed=True))
-    reads = {replace(source, stage="", version="") for source in sources if isinstance(source, SecretSource)}
-    return tuple(sorted(reads))
-
-
-def _iter_stack_references(state: StackState, *, only_needed: bool) -> Iterator[DynamicReference]:
-    for record in state.records.values():
-        if only_needed:
-            tokens = get_needed_tokens(record, {})
-        else:
-            tokens = get_record_tokens(record)
-        yield from list_references(record, tokens)
-
-
-def _locate_source(reference: DynamicReference, state: StackState) -> SecretSource | UnresolvedReference:
-    if not reference.resolvable:
-        return UnresolvedReference(
-            cause=NotComparedCause.UNRESOLVED_TOKEN,
-            reason=f"{escape_controls(reference.text)} can only be resolved by CloudFormation: use "
-            "a secretsmanager or ssm reference to have it compared. A revert keeps the live value",
-        )
-    region = get_reference_region(reference, state)
-    if isinstance(region, RegionProblem):
-        return _build_refusal(reference, region.value)
-
-    stage = reference.stage
-    if stage == "AWSCURRENT" and not reference.version:
-        stage = ""  # This is the default, and a source without a stage can be fetched in a batch.
-    return SecretSource(reference.service, region, reference.name, stage, reference.version)
-
-
-def _build_refusal(reference: DynamicReference, reason: str) -> UnresolvedReference:
-    return UnresolvedReference(reason=f"{escape_controls(reference.text)} {reason}")
-
-
 def _select_value(reference: DynamicReference, fetched: ResolvedReference) -> Resolution:
     """Return the whole value or the referenced JSON key. Error reasons must not quote the secret."""
     if not reference.json_key:
         return fetched
     document = parse_json_document(fetched.text)
     if not isinstance(document, dict):
-        return _build_refusal(
+        return build_refusal(
             reference,
             "selects a JSON key, but the secret is not a JSON object: fix the secret or the reference",
         )
     if reference.json_key not in document:
-        return _build_refusal(
+        return build_refusal(
             reference, "selects a JSON key that the secret does not have: fix the secret or the reference"
         )
     return ResolvedReference(text=_stringify(document[reference.json_key]))

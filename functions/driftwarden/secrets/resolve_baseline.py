@@ -39,7 +39,8 @@ from driftwarden.secrets.mask import (
 )
 from driftwarden.secrets.property_resolver import PropertyResolver
 from driftwarden.secrets.references import MASK, may_contain_secrets
-from driftwarden.secrets.resolve import ReferenceResolver, get_record_tokens
+from driftwarden.secrets.required_reads import get_record_tokens
+from driftwarden.secrets.resolve import ReferenceResolver
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.substitutions import substitute_documents
 
@@ -123,8 +124,8 @@ def resolve_baseline(
         masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
         display_values=display_values,
         mask=mask,
-        originals=property_resolver.originals,
-        original_keys=property_resolver.original_keys,
+        reference_by_secret=property_resolver.reference_by_secret,
+        reference_by_secret_key=property_resolver.reference_by_secret_key,
         unwritable=property_resolver.unwritable,
         redactor=redactor,
     )

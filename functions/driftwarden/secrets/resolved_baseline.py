@@ -29,8 +29,8 @@ class ResolvedBaseline:
         masked: The NoEcho paths that exist in the resource.
         display_values: The baseline with references or masks in place of secrets.
         mask: The paths that contain secrets.
-        originals: Maps resolved strings to their recorded form.
-        original_keys: Maps resolved map keys to their recorded form.
+        reference_by_secret: Maps resolved strings to their recorded form.
+        reference_by_secret_key: Maps resolved map keys to their recorded form.
         unwritable: Maps document properties that cannot be reverted to the reason.
     """
 
@@ -44,8 +44,8 @@ class ResolvedBaseline:
     masked: tuple[Path, ...] = ()
     display_values: Properties = field(default_factory=dict, repr=False)
     mask: SecretMask | None = field(default=None, repr=False)
-    originals: Mapping[str, str] = field(default_factory=dict, repr=False)
-    original_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
+    reference_by_secret: Mapping[str, str] = field(default_factory=dict, repr=False)
+    reference_by_secret_key: Mapping[str, str] = field(default_factory=dict, repr=False)
     unwritable: Mapping[str, str] = field(default_factory=dict)
     redactor: Redactor = field(default_factory=Redactor, repr=False)
 

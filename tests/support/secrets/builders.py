@@ -11,7 +11,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.secrets import OfflineResolver, Redactor, ResolvedBaseline, build_finding
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, UnresolvedReference
-from driftwarden.secrets.resolve import get_record_tokens
+from driftwarden.secrets.required_reads import get_record_tokens
 
 
 @dataclasses.dataclass

@@ -69,7 +69,7 @@ def test_document(recorded: Any, value: Any, is_secret: bool) -> None:
 def test_reference_in_a_key(key: str, shown: str, originals: dict[str, str]) -> None:
     baseline = resolve(build_record({"A": {key: 1}}))
     assert baseline.display_values == {"A": {shown: 1}}
-    assert baseline.original_keys == originals
+    assert baseline.reference_by_secret_key == originals
 
 
 @table(

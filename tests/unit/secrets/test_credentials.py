@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.secrets import ResolvedBaseline
-from driftwarden.secrets.credentials import find_secret_value_field, is_in_secret_pair, mask_credentials
+from driftwarden.secrets.credential_positions import find_secret_value_field, is_in_secret_pair
+from driftwarden.secrets.credentials import mask_credentials
 from driftwarden.secrets.names import is_credential_name, is_secret_variable
 from tests.support.tables import table
 

@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.model import Properties, Provenance, ResourceState
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, SecretSource, UnresolvedReference
 from driftwarden.secrets.redact import Redactor
-from driftwarden.secrets.resolve import LiveResolver, get_needed_tokens, get_required_reads
+from driftwarden.secrets.required_reads import get_needed_tokens, get_required_reads
+from driftwarden.secrets.resolve import LiveResolver
 from tests.support.secrets.builders import build_record, build_state
 from tests.support.tables import table
 

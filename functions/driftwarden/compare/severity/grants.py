@@ -15,11 +15,11 @@ from driftwarden.compare.severity.identity_policies import classify_identity_pol
 from driftwarden.compare.severity.policies import (
     Statement,
     extract_statements,
-    find_uncovered,
     get_condition_keys,
     is_allow,
     is_public,
 )
+from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.resource_policies import (
     classify_blocked_access,
     classify_resource_policy,

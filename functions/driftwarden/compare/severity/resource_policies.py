@@ -14,7 +14,6 @@ from typing import Final
 from driftwarden.compare.severity.access_levels import AccessLevel, find_access_level
 from driftwarden.compare.severity.policies import (
     Statement,
-    find_uncovered,
     get_actions,
     get_condition_keys,
     get_principals,
@@ -23,6 +22,7 @@ from driftwarden.compare.severity.policies import (
     is_public,
     restricts_callers,
 )
+from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.model import Severity, SeverityLevel
 

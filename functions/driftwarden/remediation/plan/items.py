@@ -19,8 +19,9 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.severity.classify import StackClassifier
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, iter_concerns
+from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern
 from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.revert_concerns import iter_concerns
 from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind

@@ -20,7 +20,7 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
 
     recoverable = {"", *shown, *finding.path, *iter_strings(written)}
     if result.resolved_baseline:
-        recoverable.update(result.resolved_baseline.originals)
+        recoverable.update(result.resolved_baseline.reference_by_secret)
     return not recoverable.issuperset(iter_strings(difference.live))
 
 

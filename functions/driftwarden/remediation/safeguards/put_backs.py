@@ -20,7 +20,8 @@ from typing import Any, Final, TypeAlias
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.elements import get_property
-from driftwarden.compare.severity.policies import extract_statements, find_uncovered
+from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, ResourceState

@@ -142,7 +142,7 @@ class SafeguardFinder:
         def restore_reference(leaf: Any) -> Any:
             # A secret does not come from the template, but the text around its reference does.
             if isinstance(leaf, SecretText):
-                return baseline.originals.get(leaf, leaf)
+                return baseline.reference_by_secret.get(leaf, leaf)
             return leaf
 
         written = [map_leaves(difference.expected, restore_reference)]

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.ownership import declares_value, find_duplicate_declarations
+from driftwarden.compare.duplicate_declarations import declares_value, find_duplicate_declarations
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties

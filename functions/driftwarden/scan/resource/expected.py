@@ -26,12 +26,9 @@ from driftwarden.compare.lossy_text import restore_text
 from driftwarden.compare.siblings.attachments import find_captured_attachments
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.stack_tags import add_live_stack_tags
-from driftwarden.compare.three_way import (
-    align_template,
-    drop_uncaptured_fields,
-    find_contradictions,
-    locate_in_both,
-)
+from driftwarden.compare.template_alignment import align_template, locate_in_both
+from driftwarden.compare.three_way import find_contradictions
+from driftwarden.compare.uncaptured_fields import drop_uncaptured_fields
 from driftwarden.compare.unsafe import add_unsafe_values
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source

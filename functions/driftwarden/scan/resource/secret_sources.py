@@ -66,7 +66,7 @@ def read_relatives(scanner: ResourceScanner) -> None:
     """Register the live secrets of the stacks with the same root stack, once per redactor."""
     ref = scanner.state.ref
     # The redactor remembers where it has already collected secrets.
-    sources = scanner.resolver.redactor.sources
+    sources = scanner.resolver.redactor.searched_sources
     if ("live", ref.root) in sources:
         return
     sources.add(("live", ref.root))

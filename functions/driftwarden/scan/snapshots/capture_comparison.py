@@ -24,7 +24,7 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.kms import is_resolved_alias

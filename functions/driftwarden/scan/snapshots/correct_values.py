@@ -17,8 +17,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.coverage import is_deeply_empty
 from driftwarden.compare.elements import has_elements
 from driftwarden.compare.rules import get_root_context
 from driftwarden.core.difference import Difference

@@ -20,7 +20,7 @@ from enum import Enum, auto
 from functools import cached_property
 from typing import Final
 
-from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.elements import get_element, get_property
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.core.difference import Difference

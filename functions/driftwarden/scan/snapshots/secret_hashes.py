@@ -74,7 +74,7 @@ class SecretHashes:
         state = self._scanner.state
         # `sources` records what the redactor has loaded, so that each tree of stacks is read only once.
         source = ("hashes", state.ref.root)
-        if source in self._redactor.sources:
+        if source in self._redactor.searched_sources:
             return
         try:
             for ref in list_relatives(state):
@@ -83,7 +83,7 @@ class SecretHashes:
             log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
             self._has_unread_hashes = True
         if not self._has_unchecked_secrets:
-            self._redactor.sources.add(source)
+            self._redactor.searched_sources.add(source)
 
     def _load_relative(self, stack: StackId) -> None:
         snapshot = parse_snapshot(self._bucket.get_body(build_snapshot_key(stack)))

@@ -49,7 +49,7 @@ from driftwarden.scan.snapshots.hidden_values import (
 )
 from driftwarden.secrets import MASK, OfflineResolver, resolve_baseline
 from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
-from driftwarden.secrets.resolve import get_record_tokens
+from driftwarden.secrets.required_reads import get_record_tokens
 
 
 class UnresolvedValueTracker:

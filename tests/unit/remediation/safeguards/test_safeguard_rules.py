@@ -231,7 +231,7 @@ def test_referenced_secret_is_not_lost() -> None:
     record = make_record("Lambda::Function", declared, declared)
     result, _ = scan(record, {"Environment": {"Variables": {"STAGE": "a", "DB_PASSWORD": SECRET}}})
     assert result.resolved_baseline
-    baseline = replace(result.resolved_baseline, originals={SECRET: "***"})
+    baseline = replace(result.resolved_baseline, reference_by_secret={SECRET: "***"})
     (difference,) = result.differences
     assert not loses_masked_value(replace(result, resolved_baseline=baseline), difference, {})
 
@@ -302,7 +302,7 @@ def test_question_mark_may_be_a_lost_character(
     has_lossy_text: bool, difference: Difference, is_kept: bool
 ) -> None:
     record = make_record("SQS::Queue", {}, has_lossy_text=has_lossy_text)
-    baseline = ResolvedBaseline(values={}, originals={"M?ller": "{{resolve:ssm:name}}"})
+    baseline = ResolvedBaseline(values={}, reference_by_secret={"M?ller": "{{resolve:ssm:name}}"})
     assert bool(list_reasons(record, difference, resolved_baseline=baseline)) is is_kept
 
 

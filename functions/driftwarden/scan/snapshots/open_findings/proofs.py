@@ -16,9 +16,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.coverage import is_deeply_empty
+from driftwarden.compare.blocks import is_deeply_empty
 from driftwarden.compare.elements import get_element, get_property
-from driftwarden.compare.three_way import align_template
+from driftwarden.compare.template_alignment import align_template
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState

@@ -1,0 +1,98 @@
+"""Decide whether a revert could undo containment, such as a closed port or a disabled key.
+
+The revert's write is the reverse of the edit, and is rated as if it were drift. Policies and traffic rules
+are rated by the access that they change. Other values are checked one by one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from driftwarden.compare.severity.access_changes import classify_access_change
+from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, Concern, build_concern
+from driftwarden.compare.severity.leaf_changes import split_change, split_document
+from driftwarden.compare.severity.leaf_concerns import find_leaf_concern
+from driftwarden.compare.severity.policies import extract_statements, is_allow
+from driftwarden.compare.severity.policy_scope import find_uncovered
+from driftwarden.compare.severity.preparation import fill_default, prepare_change
+from driftwarden.compare.severity.values import is_unset
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Properties, SeverityLevel
+from driftwarden.resources.spec.siblings import list_or_empty
+
+
+def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Iterator[Concern]:
+    """Yield the concerns about writing `edit.expected` to a resource that has the properties `live`."""
+    write = prepare_change(_reverse(_drop_other_additions(edit)), resource_type)
+    severities = classify_access_change(write, resource_type, live)
+    if severities is None:
+        yield from _check_leaves(write, resource_type)
+        return
+    yield from (build_concern(item) for item in severities if item.level is not SeverityLevel.LOW)
+    # A REST API without a policy admits every caller, and an absent list of rules can mean AWS's default.
+    is_open = resource_type == "AWS::ApiGateway::RestApi" and not extract_statements(write.live)
+    if is_open or (is_unset(edit.expected) and is_unset(edit.live)):
+        yield UNKNOWN_EFFECT
+    # Removing the narrower of two elements, while the wider one is left out, would leave neither.
+    if edit.expected is ABSENT and _is_narrower_replacement(edit, resource_type, live):
+        yield Concern("it may be the narrower replacement of a declared value")
+    # An intruder's wide statement can hide that a declared one was narrowed.
+    if _widens_narrowed_statement(write):
+        yield Concern("it widens a statement that was narrowed", reopens_access=True)
+
+
+def _check_leaves(write: Difference, resource_type: str) -> Iterator[Concern]:
+    # Removing an undeclared value restores its default.
+    edit = fill_default(_reverse(write), resource_type)
+    for leaf in split_change(_reverse(edit)):
+        for part in split_document(leaf) or [leaf]:
+            if concern := find_leaf_concern(part, resource_type):
+                yield concern
+
+
+def _widens_narrowed_statement(write: Difference) -> bool:
+    """Return whether a write allows more than the live policy does without its added grants."""
+    current = list(filter(is_allow, extract_statements(write.expected)))
+    restored = list(filter(is_allow, extract_statements(write.live)))
+    without_additions = [item for item in current if not find_uncovered([item], restored)]
+    if without_additions == current:
+        return False
+    has_edited_statement = any(item not in restored for item in without_additions)
+    return has_edited_statement and bool(find_uncovered(restored, without_additions))
+
+
+def _drop_other_additions(edit: Difference) -> Difference:
+    """Keep an intruder's wide rule from making a closed one look harmless.
+
+    If only one added element differs in one field, such as its address range, it is the same element after
+    an edit.
+    """
+    whole = edit.parent
+    if not (whole and isinstance(whole.live, list)):
+        return edit
+    known = [edit.live, *list_or_empty(whole.expected)]
+    edited = [item for item in whole.live if item not in known and _differs_in_one_field(item, edit.expected)]
+    kept = [item for item in whole.live if item in known or edited == [item]]
+    return replace(edit, parent=replace(whole, live=kept))
+
+
+def _differs_in_one_field(first: object, second: object) -> bool:
+    if not (isinstance(first, Mapping) and isinstance(second, Mapping)):
+        return False
+    changed = {name for name in {*first, *second} if first.get(name) != second.get(name)} - {"Description"}
+    return len(changed) <= 1 and "PolicyName" not in changed
+
+
+def _is_narrower_replacement(edit: Difference, resource_type: str, live: Properties) -> bool:
+    whole = edit.parent or edit
+    severities = classify_access_change(prepare_change(edit, resource_type), resource_type, live) or ()
+    is_covered = all(item.level is SeverityLevel.LOW for item in severities)
+    return is_covered and any(item not in list_or_empty(whole.live) for item in list_or_empty(whole.expected))
+
+
+def _reverse(change: Difference) -> Difference:
+    parent = None
+    if change.parent:
+        parent = _reverse(change.parent)
+    return replace(change, expected=change.live, live=change.expected, parent=parent)
