@@ -10,7 +10,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
-from runtime.function import DeploymentEnvironment, format_validation_error
+from runtime.environment import DeploymentEnvironment, format_validation_error
 
 
 class FleetEnvironment(DeploymentEnvironment):

@@ -36,7 +36,8 @@ from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
-from runtime.function import log_error, logger, report_missing_subscriber
+from runtime.function import log_error, logger
+from runtime.metrics import report_missing_subscriber
 
 _CACHED_HISTORIES: Final = 128
 """A larger delivery loads a history again to show or record it, instead of keeping them all in memory."""

@@ -14,7 +14,8 @@ from driftwarden.gate.masked_values import load_masked_value_check
 from driftwarden.gate.rules import matches_plan
 from execute_revert.batch_guard import BatchGuard
 from runtime.function import logger
-from runtime.gate import GateEnvironment, RunInput, dispatch_step
+from runtime.gate import GateEnvironment, dispatch_step
+from runtime.gate_events import RunInput
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext

@@ -23,7 +23,8 @@ from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKi
 from driftwarden.secrets import LiveResolver
 from plan_revert.runs import find_next_run
 from runtime.function import logger
-from runtime.gate import FindingsRequest, GateEnvironment, RevertRequest, dispatch_step, parse_input
+from runtime.gate import GateEnvironment, dispatch_step
+from runtime.gate_events import FindingsRequest, RevertRequest, parse_input
 from runtime.nested_stacks import list_descendants
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pydantic import Field, Json
 
 from driftwarden.core.model import StackId, StackRef
-from runtime.function import FunctionEnvironment
+from runtime.environment import FunctionEnvironment
 from runtime.settings_layer import read_settings_layer
 
 

@@ -15,17 +15,13 @@ from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import ApprovalRequest, Decision
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
 from driftwarden.gate.keys import build_run_name
-from driftwarden.gate.rules import (
-    DecisionRequest,
-    build_already_decided_error,
-    build_decision,
-    matches_plan,
-)
+from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
 from record_decision.inputs import CancellationInput, DecisionInput
 from record_decision.task_token import resume_execution
 from record_decision.votes import add_vote
 from runtime.function import logger
-from runtime.gate import GateEnvironment, dispatch_step, parse_input, report_rejected_invocation
+from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
+from runtime.gate_events import parse_input
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext

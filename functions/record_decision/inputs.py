@@ -7,7 +7,7 @@ from typing import Literal
 from pydantic import Field
 
 from driftwarden.gate.documents import PLAN_PREFIX_PATTERN
-from runtime.gate import Actor, GateEvent, Reason
+from runtime.gate_events import Actor, GateEvent, Reason
 
 
 class DecisionInput(GateEvent):

@@ -11,16 +11,10 @@ from pydantic import ConfigDict, Field, model_validator
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
-from driftwarden.gate.documents import (
-    SCHEMA_VERSION,
-    ApprovalRequest,
-    ResourceResult,
-    RunOutcome,
-    RunStatus,
-)
+from driftwarden.gate.documents import SCHEMA_VERSION, ApprovalRequest, ResourceResult, RunOutcome, RunStatus
 from driftwarden.gate.rules import determine_run_status, reconcile_results
 from runtime.function import redactor
-from runtime.gate import FreeText, GateEvent, RunInput
+from runtime.gate_events import FreeText, GateEvent, RunInput
 
 EXECUTED: Final = "executed"
 """Stands for the `RunStatus` of a run whose executor has finished, which depends on its results."""

@@ -18,11 +18,7 @@ from driftwarden.core.errors import (
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.gate.documents import RunStatus
 from driftwarden.gate.event_log import log_request
-from driftwarden.gate.execution_verifier import (
-    APPROVAL_STATE,
-    STOPPED_STATUSES,
-    ExecutionInfo,
-)
+from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES, ExecutionInfo
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
 from driftwarden.gate.keys import build_request_name, build_run_name
 from driftwarden.gate.messages.notification import (
@@ -45,8 +41,10 @@ from request_approval.events import (
     format_execution_error,
 )
 from request_approval.finding_history import apply_expiry, record_outcome_events, record_reverted_findings
-from runtime.function import emit_deployment_metric, logger
-from runtime.gate import GateEnvironment, RunInput, dispatch_step, parse_input
+from runtime.function import logger
+from runtime.gate import GateEnvironment, dispatch_step
+from runtime.gate_events import RunInput, parse_input
+from runtime.metrics import emit_deployment_metric
 
 if TYPE_CHECKING:
     from datetime import datetime

@@ -42,7 +42,8 @@ from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.state.control import open_control_store
 from driftwarden.state.keys import DEFAULT_PREFIX
-from runtime.function import FunctionEnvironment, logger, redactor
+from runtime.environment import FunctionEnvironment
+from runtime.function import logger, redactor
 from runtime.nested_stacks import list_descendants
 from runtime.settings_layer import read_settings_layer
 

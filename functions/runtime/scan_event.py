@@ -14,7 +14,7 @@ from driftwarden.core.errors import StackNotWatched, UsageError
 from driftwarden.core.model import REGION_PATTERN, StackId, StackRef
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite, WriteEvent
-from runtime.function import ScannerEnvironment, format_validation_error
+from runtime.environment import ScannerEnvironment, format_validation_error
 
 _MANUAL_FIELDS = ("stack", "region", "account", "source", "fleet")
 _LISTED_STACK_KEY = ""

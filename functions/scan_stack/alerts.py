@@ -24,7 +24,8 @@ from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import has_due_updates, list_updates
 from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_stack_path
-from runtime.function import log_error, redactor, report_missing_subscriber
+from runtime.function import log_error, redactor
+from runtime.metrics import report_missing_subscriber
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules, load_control_rules
 from scan_stack.storage import StoredScan

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from driftwarden.core.model import StackId
 from driftwarden.reports.document import ScanMetadata, ScannerInfo
 from driftwarden.reports.storage.s3 import ReportBucket
-from runtime.function import ScannerEnvironment
+from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 
 

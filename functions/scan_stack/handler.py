@@ -7,7 +7,8 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.errors import DriftwardenError, PublishError, StackNotWatched
-from runtime.function import ScannerEnvironment, logger, run_with_redaction
+from runtime.environment import ScannerEnvironment
+from runtime.function import logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import check_manual_request, is_scheduled_request, parse_event
 from scan_stack.context import Invocation

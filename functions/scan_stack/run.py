@@ -15,7 +15,9 @@ from driftwarden.core.model import StackRef
 from driftwarden.findings.scan_lease import NOTHING_UNSAVED, LeaseHeld, UnsavedUpdates
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.snapshots.store import SnapshotStore
-from runtime.function import ScannerEnvironment, emit_scan_metrics, logger
+from runtime.environment import ScannerEnvironment
+from runtime.function import logger
+from runtime.metrics import emit_scan_metrics
 from runtime.scan_event import ScanEvent
 from scan_stack import lease
 from scan_stack.alerts import send_alerts

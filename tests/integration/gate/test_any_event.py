@@ -17,8 +17,8 @@ import record_decision.handler
 import request_approval.handler
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, StackNotWatched, UsageError
 from record_decision.inputs import CancellationInput, DecisionInput
-from runtime.function import ScannerEnvironment
-from runtime.gate import FindingsRequest, RevertRequest, parse_input
+from runtime.environment import ScannerEnvironment
+from runtime.gate_events import FindingsRequest, RevertRequest, parse_input
 from runtime.scan_event import ScanEvent, parse_event
 from tests.support.gate.harness import GateHarness
 

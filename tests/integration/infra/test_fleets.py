@@ -23,7 +23,7 @@ from infra.config.models import DeploymentDefaults, ScheduledFleet, load_config
 from infra.fleet.definition import FleetMachineProps, build_fleet_definition
 from infra.fleet.monitoring import DASHBOARD_METRICS
 from infra.scanner.settings import add_fleet_settings
-from runtime.function import ScannerEnvironment
+from runtime.environment import ScannerEnvironment
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import collect_actions
 

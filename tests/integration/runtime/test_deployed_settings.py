@@ -10,15 +10,10 @@ import pytest
 from coordinate_fleet import event as fleet_event
 from driftwarden.core.errors import ConfigurationError, StackNotWatched, UsageError
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
-from runtime.function import ScannerEnvironment
+from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent, parse_event
 from scan_stack.handler import handler
-from tests.support.handlers.fleet import (
-    ACCOUNTS,
-    OWN_READER_ARN,
-    FleetHarness,
-    build_role_arn,
-)
+from tests.support.handlers.fleet import ACCOUNTS, OWN_READER_ARN, FleetHarness, build_role_arn
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 MEMBER = ACCOUNTS[0]

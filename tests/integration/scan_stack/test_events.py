@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from runtime.function import ScannerEnvironment
+from runtime.environment import ScannerEnvironment
 from runtime.scan_event import parse_event
 from tests.support.paths import ROOT
 

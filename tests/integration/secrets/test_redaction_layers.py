@@ -17,13 +17,7 @@ import pytest
 from driftwarden.compare import compare
 from driftwarden.reports.formats import FORMATS
 from tests.support.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
-from tests.support.leaks.harness import (
-    STACK,
-    LeakHarness,
-    Outputs,
-    build_client_error,
-    disable_redaction,
-)
+from tests.support.leaks.harness import STACK, LeakHarness, Outputs, build_client_error, disable_redaction
 from tests.support.leaks.pattern_canaries import CANARY_MARKER
 
 Check = Callable[[Mapping[str, str]], None]
@@ -111,7 +105,7 @@ PLAN_SITES = (
     "remediation/plan/step.py:StepPlanner._redact",
 )
 PRINT_SITE = "cli/output/console.py:ConsoleOutput._print"
-INPUT_SITE = "runtime/gate.py:_redact_text"
+INPUT_SITE = "runtime/gate_events.py:_redact_text"
 REASON_SITES = (INPUT_SITE, "plan_revert/handler.py:_plan")
 OUTCOME_SITES = (*REASON_SITES, "request_approval/events.py:format_execution_error")
 CHANNELS = {

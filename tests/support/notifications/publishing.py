@@ -12,7 +12,7 @@ from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.findings.scan_lease import NOTHING_UNSAVED
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.location import ReportLocation
-from runtime.function import ScannerEnvironment
+from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison

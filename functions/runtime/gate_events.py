@@ -1,0 +1,131 @@
+"""Models of the events and execution inputs that the approval gate's functions receive."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, TypeVar
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StrictBool, ValidationError
+from pydantic.alias_generators import to_camel
+
+from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import FINDING_ID_PATTERN
+from driftwarden.core.formatting.sanitize import has_readable_text
+from driftwarden.core.model import REGION_PATTERN, SourceKind
+from driftwarden.core.stacks import StackFieldsMixin
+from driftwarden.gate.documents import PLAN_ID_PATTERN, DecisionType
+from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.masked_values import MaskedValueDigests
+from runtime.environment import format_validation_error
+from runtime.function import redactor
+
+E = TypeVar("E", bound=BaseModel)
+
+
+def _validate_reason(text: str) -> str:
+    if not has_readable_text(text):
+        raise ValueError("must contain a written reason for the audit record: at least two letters or digits")
+    return text
+
+
+def _redact_text(text: str) -> str:
+    return redactor.redact_text(text)
+
+
+_REDACT = AfterValidator(_redact_text)
+FreeText = Annotated[str, _REDACT]
+"""Text that a person typed, with recognizable credentials masked."""
+Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_validate_reason), _REDACT]
+"""The justification for a request or decision."""
+Actor = Annotated[str, Field(max_length=512), _REDACT]
+"""The self-reported name of a requester or approver."""
+
+
+class GateEvent(BaseModel):
+    """Base model for gate events: camelCase keys, unknown keys rejected."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
+
+
+class StepInvocation(GateEvent):
+    """The fields in every gate invocation: the step to run and the calling execution's ARN."""
+
+    model_config = ConfigDict(extra="ignore")
+
+    step: str = ""
+    execution: str = Field(min_length=1, max_length=2048)
+
+
+class _Request(GateEvent):
+    reason: Reason
+    requested_by: Actor | None = None
+
+
+class FindingsRequest(_Request):
+    """Input of the `revert` state machine that selects findings of one stack."""
+
+    findings: list[Annotated[str, Field(pattern=FINDING_ID_PATTERN)]] = Field(min_length=1, max_length=200)
+
+
+class RevertRequest(_Request):
+    """Input of the `revert` state machine for a whole stack, or for one construct in it.
+
+    `account` and `source` are needed if the name is ambiguous.
+    """
+
+    stack: str = Field(min_length=1, max_length=512)
+    region: str = Field(pattern=f"^{REGION_PATTERN}$")
+    source: SourceKind | None = None
+    account: str = Field(default="", pattern=r"^(\d{12})?$")
+    removals: StrictBool = False
+    construct_path: str = Field(default="", max_length=1024)
+
+
+class DecisionReference(GateEvent):
+    """The task output that resumes a run. `digest` identifies the stored decision document."""
+
+    model_config = ConfigDict(extra="ignore")
+
+    decision: DecisionType
+    execution: str
+    digest: str
+
+
+class RunInput(RevertRequest, StackFieldsMixin):
+    """The data that a `run` execution passes from state to state."""
+
+    model_config = ConfigDict(extra="ignore")
+
+    plan_id: str = Field(pattern=PLAN_ID_PATTERN)
+    number: int = Field(ge=1)
+    source: SourceKind = SourceKind.CDKD
+    decision: DecisionReference | None = None
+    review: dict[str, Any] = {}
+    reason: FreeText
+    requested_by: FreeText | None = None
+
+    @property
+    def masked_values(self) -> MaskedValueDigests:
+        """The planner's digests. Raises UsageError if they are malformed."""
+        return parse_input(MaskedValueDigests, self.review.get("maskedValues", {}), "a run of a plan")
+
+    @property
+    def name(self) -> str:
+        """The required name of the `run` execution: `{planId}-{number}`."""
+        return build_run_name(self.plan_id, self.number)
+
+
+def parse_input(model: type[E], raw: Any, description: str) -> E:
+    """Validate a Lambda event or an execution's input.
+
+    Args:
+        model: The Pydantic model to return an instance of.
+        raw: The parsed JSON value.
+        description: Completes the error "The input is not ...", such as "a decision".
+
+    Raises:
+        UsageError: Validation failed. The message contains no input values.
+    """
+    try:
+        return model.model_validate(raw)
+    except ValidationError as error:
+        raise UsageError(f"The input is not {description}: {format_validation_error(error)}.") from None
