@@ -15,7 +15,9 @@ from driftwarden.core.model import SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel, VersionedModel
 from driftwarden.remediation.apply.remaining import RemainingDrift
-from driftwarden.remediation.model.plan import PlanContent, PlannedChange, RevertStatus
+from driftwarden.remediation.model.items import PlannedChange
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.status import RevertStatus
 
 SCHEMA_VERSION: Final = 1
 PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"

@@ -12,7 +12,8 @@ from driftwarden.findings.event import EventType, FindingEvent, format_event
 from driftwarden.findings.log import list_log, write_events
 from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.gate.keys import build_run_name
-from driftwarden.remediation.model.plan import PlanContent, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.reports.storage.keys import GATE_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 

@@ -25,16 +25,16 @@ from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.remediation.apply.evidence import check_reverted, list_stale_items
 from driftwarden.remediation.apply.order import add_revert_dependencies, sort_by_dependency
 from driftwarden.remediation.apply.revert import DEFAULT_CONCURRENCY, Reverter
+from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import (
     PlanContent,
-    PlannedChange,
     PlannedResource,
     PlanScope,
     RefusalKind,
     RefusedResource,
-    RevertStatus,
 )
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.scan.stack import StackScanDetails
 

@@ -14,7 +14,8 @@ from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, RunOutcome
 from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.gate.messages.text import format_scope, render_nested_advice, render_plan
 from driftwarden.gate.scope import describe_scope
-from driftwarden.remediation.model.plan import PlannedChange, RevertStatus
+from driftwarden.remediation.model.items import PlannedChange
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.reports.display import format_id
 
 

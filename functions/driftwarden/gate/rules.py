@@ -8,13 +8,7 @@ from datetime import datetime
 from typing import Any, TypeAlias
 
 from driftwarden.core.answer import YES, Answer
-from driftwarden.core.errors import (
-    AlreadyDecided,
-    ApprovalExpired,
-    PlanMismatch,
-    UnknownPlan,
-    UsageError,
-)
+from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatch, UnknownPlan, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.gate.documents import (
@@ -30,13 +24,8 @@ from driftwarden.gate.documents import (
     VerificationStatus,
     VerifiedResource,
 )
-from driftwarden.remediation.model.plan import (
-    PlanContent,
-    PlannedResource,
-    RefusalKind,
-    RemovableResource,
-    RevertStatus,
-)
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RefusalKind, RemovableResource
+from driftwarden.remediation.model.status import RevertStatus
 
 PlanEntry: TypeAlias = PlannedResource | RemovableResource
 

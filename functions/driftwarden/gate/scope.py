@@ -22,11 +22,9 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.remediation.model.plan import (
     PlanContent,
-    PlanItem,
-    PlannedChange,
-    PlannedRemoval,
     PlannedResource,
     PlanScope,
     RefusalKind,

@@ -16,18 +16,17 @@ from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.accept import AcceptPlan
 from driftwarden.remediation.apply.remaining import list_remaining_drift
+from driftwarden.remediation.model.items import PlanItem, PlannedChange
 from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.plan import (
     PlanContent,
-    PlanItem,
-    PlannedChange,
     PlannedResource,
     RefusalKind,
     RefusedResource,
     RemovableResource,
-    RevertStatus,
     sort_by_severity,
 )
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.reports.display import summarize_gaps
 from driftwarden.reports.next_steps import format_deletion_advice

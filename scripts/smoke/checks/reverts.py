@@ -8,7 +8,7 @@ from typing import Final
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, GateError
 from driftwarden.gate.client import ApprovalClient, PlanRecord
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from scripts.polling import poll, retry
 from scripts.smoke.names import RunNames
 from scripts.smoke.results import Result, Verdict

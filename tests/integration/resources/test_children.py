@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.reverts.additions import (
     CASES,
     deploy_other_stack,

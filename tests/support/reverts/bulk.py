@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.remediation.model.plan import PlanContent, PlanItem
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.plan import PlanContent
 from tests.support.reverts.iam_documents import build_document
 from tests.support.reverts.sandbox import Sandbox
 

@@ -9,7 +9,8 @@ from unittest.mock import patch
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
-from driftwarden.remediation.model.plan import PlannedRemoval, PlannedResource, RefusedResource
+from driftwarden.remediation.model.items import PlannedRemoval
+from driftwarden.remediation.model.plan import PlannedResource, RefusedResource
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
 from driftwarden.remediation.plan.step import ResolvedStep, ResourcePlan

@@ -19,8 +19,10 @@ from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.gate.scope import build_selector
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
 from driftwarden.remediation.apply.revert import Reverter
+from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.jobs import RevertResult
-from driftwarden.remediation.model.plan import PlanContent, PlanItem, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.write.update import RevertTimeouts
 from driftwarden.scan.read.access import ReadAccess

@@ -18,7 +18,8 @@ from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
 from driftwarden.remediation.model.jobs import build_jobs
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, PlanScope
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails

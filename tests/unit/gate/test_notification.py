@@ -17,7 +17,7 @@ from driftwarden.gate.messages.notification import (
 )
 from driftwarden.gate.messages.size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.plans import EXECUTION, NOW, make_refusal, make_resource
 
 Make = Callable[..., Any]

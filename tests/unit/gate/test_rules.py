@@ -35,7 +35,8 @@ from driftwarden.gate.rules import (
     validate_plan,
     verify_resources,
 )
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.builders import (
     make_decision,
     make_plan,

@@ -10,12 +10,7 @@ import pytest
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan
 from driftwarden.core.model import SeverityLevel, SourceKind
-from driftwarden.gate.documents import (
-    Decision,
-    PlanDocument,
-    RunStatus,
-    VerificationStatus,
-)
+from driftwarden.gate.documents import Decision, PlanDocument, RunStatus, VerificationStatus
 from driftwarden.gate.rules import (
     build_already_decided_error,
     build_decision,
@@ -28,7 +23,8 @@ from driftwarden.gate.rules import (
     verify_resources,
 )
 from driftwarden.remediation.apply.remaining import RemainingDrift
-from driftwarden.remediation.model.plan import PlannedResource, RevertStatus
+from driftwarden.remediation.model.plan import PlannedResource
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.plans import EXECUTION, NOW, make_resource
 
 Make = Callable[..., Any]

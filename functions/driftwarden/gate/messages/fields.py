@@ -11,10 +11,9 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId
 from driftwarden.gate.documents import SHORT_ID_LENGTH, ResourceResult
 from driftwarden.remediation.apply.remaining import RemainingDrift
+from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import (
     PlanContent,
-    PlanItem,
-    PlannedRemoval,
     PlannedResource,
     RefusedResource,
     RemovableResource,

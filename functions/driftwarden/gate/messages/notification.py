@@ -43,7 +43,7 @@ from driftwarden.gate.messages.text import (
 )
 from driftwarden.gate.scope import describe_scope
 from driftwarden.notifications.alert.message import Alert, format_subject
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.reports.storage.location import ReportLocation
 
 _SUBJECTS: Final = {

@@ -11,7 +11,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.state.control import ControlStore
 
 _PROPAGATION_TIME: Final = timedelta(minutes=20)

@@ -15,7 +15,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
-from driftwarden.remediation.model.plan import PlanItem
+from driftwarden.remediation.model.items import PlanItem
 from driftwarden.reports.display import format_suppression
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints

@@ -13,16 +13,9 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import (
-    Path,
-)
-from driftwarden.remediation.model.jobs import (
-    RevertJob,
-    RevertResult,
-)
-from driftwarden.remediation.model.plan import (
-    RevertStatus,
-)
+from driftwarden.core.model import Path
+from driftwarden.remediation.model.jobs import RevertJob, RevertResult
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.resource.result import ResourceScanResult
 
 

@@ -23,7 +23,8 @@ from driftwarden.remediation.apply.order import (
 )
 from driftwarden.remediation.apply.worker import RevertWorker
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
-from driftwarden.remediation.model.plan import PlanContent, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.child_removal import RemovalClientFactory
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck

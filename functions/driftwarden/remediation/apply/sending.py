@@ -6,19 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.errors import (
-    ReadError,
-    UpdateFailed,
-    UpdateInProgress,
-    UpdateNotSupported,
-)
-from driftwarden.core.model import (
-    DeletedResource,
-    LiveResource,
-)
+from driftwarden.core.errors import ReadError, UpdateFailed, UpdateInProgress, UpdateNotSupported
+from driftwarden.core.model import DeletedResource, LiveResource
 from driftwarden.remediation.apply.verification import WriteCheck, WriteVerifier
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.write.dry_run import redact_update_text
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update

@@ -10,21 +10,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import (
-    Path,
-    Properties,
-    ResourceState,
-)
+from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.remediation.apply.notes import add_withheld
 from driftwarden.remediation.apply.sending import ConvergenceWaiter, send_update
 from driftwarden.remediation.apply.verification import WriteVerifier
-from driftwarden.remediation.model.jobs import (
-    RevertJob,
-    RevertResult,
-)
-from driftwarden.remediation.model.plan import (
-    RevertStatus,
-)
+from driftwarden.remediation.model.jobs import RevertJob, RevertResult
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot

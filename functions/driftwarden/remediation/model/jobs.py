@@ -9,13 +9,9 @@ from typing import Final, Self
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import Path
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.model.plan import (
-    PlanContent,
-    PlanItem,
-    PlannedResource,
-    RemovableResource,
-    RevertStatus,
-)
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
+from driftwarden.remediation.model.status import RevertStatus
 
 STATE_CHANGED_REASON: Final = (
     "it matches the state and nothing was sent, but the state was written since the plan was made and "

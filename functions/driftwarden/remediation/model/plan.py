@@ -8,25 +8,18 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable
 from enum import StrEnum
-from typing import Any, NamedTuple, Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.paths import format_path, parse_printed_path
-from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, Path, SeverityLevel, SourceKind, StateOrigin
-from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
-from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.model import Path, SeverityLevel, SourceKind, StateOrigin
+from driftwarden.core.redacted import PrintedPath
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.model.digest import compute_digest
+from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.secrets.findings import strip_fingerprints
-
-_NULL: Any = None
-"""The default of an omitted value. `model_fields_set` tells it from an explicit null."""
 
 
 class RefusalKind(StrEnum):
@@ -38,146 +31,6 @@ class RefusalKind(StrEnum):
     UNRESOLVABLE = "unresolvable"
     REFUSED = "refused"
     LEFT_ALONE = "leftAlone"
-
-
-class RevertStatus(StrEnum):
-    """The status of one resource's revert. All but `started` are final, and ordered from best to worst."""
-
-    STARTED = "started"
-    REVERTED = "reverted"
-    UNCONFIRMED = "appliedNotConfirmed"
-    NOT_CONVERGED = "didNotConverge"
-    UPDATE_NOT_SUPPORTED = "updateNotSupported"
-    UNRESOLVABLE = "unresolvable"
-    CHANGED = "changedSincePlanned"
-    FAILED = "failed"
-
-    @property
-    def is_applied(self) -> bool:
-        """Whether AWS accepted all changes and showed nothing that contradicts them."""
-        return self in (RevertStatus.REVERTED, RevertStatus.UNCONFIRMED)
-
-
-def _dump_change(finding: Finding) -> dict[str, Any]:
-    sides = {"from": finding.live, "to": finding.expected}
-    present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
-    return {"path": format_path(finding.path), **present}
-
-
-class DependentChange(ExtensibleModel):
-    """A value that must change together with a plan item.
-
-    `to` is omitted if the value is removed. Both sides are omitted if AWS chooses the new value.
-    """
-
-    path: PrintedPath
-    from_: Redacted = Field(default=_NULL, alias="from")
-    to: Redacted = _NULL
-    reason: str
-
-    @classmethod
-    def from_finding(cls, finding: Finding, reason: str) -> Self:
-        """Create a change that goes from the live value to the expected value."""
-        return cls.model_validate({**_dump_change(finding), "reason": reason})
-
-    @property
-    def description(self) -> str:
-        """One line with the change and its reason."""
-        given = self.model_fields_set
-        before = ""
-        if "from_" in given:
-            before = f" (now {format_excerpt(self.from_)})"
-        if "to" in given:
-            return f"also sets {self.path}{before} to {format_excerpt(self.to)}, because {self.reason}"
-        if before:
-            return f"also removes {self.path}{before}, because {self.reason}"
-        return f"also changes {self.path}, because {self.reason}"
-
-
-class PlanItem(ExtensibleModel):
-    """A change or removal that can be selected by its path.
-
-    `severity` and `reason` are those of its finding. `details` are the decisive parts of a value that is too
-    long to show in full. `safeguard` says why the item is applied only if its own path is selected.
-    `concern` says why a gate request for a stack leaves it out. `dependents` are applied with the item.
-    `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
-    """
-
-    path: PrintedPath
-    severity: SeverityLevel | None = None
-    reason: str = ""
-    details: tuple[str, ...] = ()
-    safeguard: str = ""
-    concern: str = ""
-    reopens_access: bool = False
-    dependents: tuple[DependentChange, ...] = ()
-    follow_ups: tuple[str, ...] = ()
-    from_: Redacted = Field(default=_NULL, alias="from")
-    to: Redacted = _NULL
-    _masked_digest: str = PrivateAttr(default="")
-
-    def set_masked_digest(self, digest: str) -> Self:
-        """Set `masked_digest` and return this item."""
-        self._masked_digest = digest
-        return self
-
-    @property
-    def masked_digest(self) -> str:
-        """Digest of the real values that the item overwrites, if it masks any. Unkeyed, so never store it."""
-        return self._masked_digest
-
-    @classmethod
-    def from_finding(cls, finding: Finding, **fields: Any) -> Self:
-        """Create an item that goes from the live value to the expected value."""
-        return cls.model_validate({**_dump_change(finding), **fields})
-
-    @property
-    def live(self) -> Any:
-        """The live value, or ABSENT."""
-        if "from_" not in self.model_fields_set:
-            return ABSENT
-        return self.from_
-
-    @property
-    def recorded(self) -> Any:
-        """The value after the revert, or ABSENT."""
-        if "to" not in self.model_fields_set:
-            return ABSENT
-        return self.to
-
-    @property
-    def path_segments(self) -> RedactedPath:
-        """The redacted path, as its finding has it."""
-        return parse_printed_path(self.path)
-
-    @property
-    def rank(self) -> int:
-        """Sort order; 0 is the most severe."""
-        if self.severity:
-            return self.severity.rank
-        return len(SeverityLevel)
-
-    @property
-    def notes(self) -> list[str]:
-        """The lines that explain the item's severity."""
-        if not self.severity:
-            return []
-        return [f"[{self.severity.upper()}] {self.reason}", *self.details]
-
-    def is_selected(self, logical_id: str, selector: ResourceSelector | None) -> bool:
-        """Return whether a selector applies this item. None selects nothing."""
-        if selector is None:
-            return False
-        if self.safeguard:
-            return selector.names(logical_id, self.path_segments)
-        return selector.covers(logical_id, self.path_segments)
-
-
-class PlannedChange(PlanItem):
-    """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent.
-
-    The path is empty if a deleted attachment is put back.
-    """
 
 
 class StateObjectRef(ExtensibleModel):
@@ -260,25 +113,6 @@ class RefusedResource(_PlanEntry):
     @property
     def rank(self) -> int:
         return get_top_rank(self.changes)
-
-
-class RemovalMethod(NamedTuple):
-    """How a value is removed and with what consequences, or why it cannot be."""
-
-    how: str = ""
-    cannot: str = ""
-    warnings: tuple[str, ...] = ()
-
-
-class PlannedRemoval(PlanItem):
-    """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`).
-
-    `to` is given if the earlier or initial value takes its place.
-    """
-
-    how: str
-    cannot: str
-    warnings: tuple[str, ...]
 
 
 class RemovableResource(_PlanEntry):

@@ -19,8 +19,9 @@ from driftwarden.core.errors import DriftwardenError, UpdateFailed
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
-from driftwarden.remediation.model.plan import RemovalMethod, RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.write.dry_run import DryRunner
 from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
 from driftwarden.resources.spec.children import Child, Removal

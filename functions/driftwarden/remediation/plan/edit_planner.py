@@ -22,10 +22,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.keyed_lists import get_element_name, index_entries
 from driftwarden.core.model import ABSENT, Path, ResourceState
-from driftwarden.remediation.model.plan import (
-    RefusalKind,
-    RemovalMethod,
-)
+from driftwarden.remediation.model.items import RemovalMethod
+from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.snapshot_values import is_initial

@@ -31,15 +31,14 @@ from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SeverityLevel
 from driftwarden.core.redacted import NO_VALUE
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.digest import compute_values_digest
-from driftwarden.remediation.model.plan import (
+from driftwarden.remediation.model.items import (
     DependentChange,
     PlanItem,
     PlannedChange,
     PlannedRemoval,
-    PlanRisk,
     RemovalMethod,
-    sort_by_severity,
 )
+from driftwarden.remediation.model.plan import PlanRisk, sort_by_severity
 from driftwarden.remediation.plan.details import list_details
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.imported import find_import_refusal

@@ -28,17 +28,10 @@ from driftwarden.core.model import ABSENT, Path, StackState
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.digest import compute_live_digest
-from driftwarden.remediation.model.plan import (
-    PlannedResource,
-    PlanRisk,
-    RemovableResource,
-    RemovalMethod,
-    sort_by_severity,
-)
+from driftwarden.remediation.model.items import RemovalMethod
+from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
 from driftwarden.remediation.plan.child_removal import plan_child_removal
-from driftwarden.remediation.plan.edit_planner import (
-    EditPlanner,
-)
+from driftwarden.remediation.plan.edit_planner import EditPlanner
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal

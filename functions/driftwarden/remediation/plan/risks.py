@@ -15,11 +15,8 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.remediation.model.plan import (
-    PlanContent,
-    PlannedChange,
-    PlanRisk,
-)
+from driftwarden.remediation.model.items import PlannedChange
+from driftwarden.remediation.model.plan import PlanContent, PlanRisk
 
 _MAX_PATHS: Final = 5
 _MAX_PATH_LENGTH: Final = 120

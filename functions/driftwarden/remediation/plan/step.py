@@ -22,8 +22,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Path
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.remediation.model.digest import compute_live_digest
+from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.plan import (
-    PlannedChange,
     PlannedResource,
     PlanRisk,
     RefusalKind,
@@ -33,9 +33,7 @@ from driftwarden.remediation.model.plan import (
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards import preconditions
 from driftwarden.remediation.safeguards.shared_resources import list_conflict_warnings
-from driftwarden.remediation.safeguards.snapshot_values import (
-    is_from_snapshot,
-)
+from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties, add_expected_values, build_desired
 from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_properties

@@ -26,7 +26,9 @@ from driftwarden.compare.siblings.owned import list_owning_siblings
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import iter_strings, overlaps
-from driftwarden.remediation.model.plan import PlanItem, RefusedResource, RevertStatus
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.plan import RefusedResource
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.tags import is_tag_property

@@ -15,7 +15,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
-from driftwarden.remediation.model.plan import PlanItem
+from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.scope import format_unplanned
 from driftwarden.remediation.write.update import is_unset

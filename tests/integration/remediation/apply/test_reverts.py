@@ -15,7 +15,8 @@ from botocore.exceptions import ClientError, ConnectionClosedError
 from driftwarden.core.errors import LockHeld, StateUnreadable
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import sending
-from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.state import LockOperation
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, REGION, Sandbox
 

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
-from driftwarden.remediation.model.plan import PlanContent, RevertStatus
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox

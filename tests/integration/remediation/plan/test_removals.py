@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.reverts.iam_documents import TRUST, build_document
 from tests.support.reverts.sandbox import REGION, Sandbox
 

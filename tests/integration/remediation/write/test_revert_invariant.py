@@ -20,7 +20,8 @@ from driftwarden.core.model import LiveResource, Path, SourceKind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import replanning, sending
-from driftwarden.remediation.model.plan import PlanContent, PlanItem
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.write import merge
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
 from driftwarden.remediation.write.update import UpdateContext

@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import sending
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text import render_result
 from driftwarden.remediation.write import merge
 from driftwarden.remediation.write.update import UpdateContext

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.write.declarations import get_written_properties
 from driftwarden.resources.services.cloudwatch import ALARM
 from driftwarden.scan.settings import ScanSettings

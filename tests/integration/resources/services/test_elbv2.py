@@ -8,7 +8,8 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, Sandbox
 

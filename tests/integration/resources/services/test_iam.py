@@ -10,7 +10,8 @@ import boto3
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.iam_documents import TRUST, build_document
 from tests.support.reverts.requests import capture_writes, make_client_error, make_resource_state

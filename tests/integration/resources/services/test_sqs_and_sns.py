@@ -8,7 +8,8 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from tests.support.reverts.sandbox import REGION, Sandbox
 
 TEMPLATE = {

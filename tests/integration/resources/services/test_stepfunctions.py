@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import NotComparedCause, Outcome
-from driftwarden.remediation.model.plan import RefusalKind, RevertStatus
+from driftwarden.remediation.model.plan import RefusalKind
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import ACCOUNT, REGION, Sandbox

@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.cloudtrail.attribution.certainty import rate_write
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import StateStore

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from tests.support.cloudformation.fake import FakeCloudFormation

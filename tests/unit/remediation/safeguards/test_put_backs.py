@@ -6,7 +6,8 @@ from typing import Any
 
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.core.model import ABSENT, Path, Properties
-from driftwarden.remediation.model.plan import PlannedChange, RevertStatus
+from driftwarden.remediation.model.items import PlannedChange
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from tests.support.scanners import make_record
 from tests.support.tables import table

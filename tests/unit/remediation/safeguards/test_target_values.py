@@ -12,7 +12,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import Acceptance, Properties, ResourceState
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.model.plan import PlannedRemoval
+from driftwarden.remediation.model.items import PlannedRemoval
 from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.remediation.safeguards.target_values import choose_target, has_replacement

@@ -10,7 +10,7 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation import text
 from driftwarden.remediation.model.jobs import RevertResult
-from driftwarden.remediation.model.plan import RevertStatus
+from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
 
 
