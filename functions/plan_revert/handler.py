@@ -16,8 +16,10 @@ from driftwarden.gate.executor import check_approved, list_stale_paths
 from driftwarden.gate.masked_values import digest_masked_values
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.messages.text import render_nested_advice
-from driftwarden.gate.rules import build_plan_document, verify_resources
-from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
+from driftwarden.gate.plan_limits import limit_plan
+from driftwarden.gate.rules import build_plan_document
+from driftwarden.gate.scope import limit_scan, resolve_findings
+from driftwarden.gate.verification import verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.secrets import LiveResolver

@@ -12,7 +12,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
 from driftwarden.gate.documents import SCHEMA_VERSION, ApprovalRequest, ResourceResult, RunOutcome, RunStatus
-from driftwarden.gate.rules import determine_run_status, reconcile_results
+from driftwarden.gate.verification import determine_run_status, reconcile_results
 from runtime.function import redactor
 from runtime.gate_events import FreeText, GateEvent, RunInput
 

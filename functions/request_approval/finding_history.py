@@ -7,7 +7,7 @@ from driftwarden.findings.lifecycle import mark_reverted
 from driftwarden.findings.store import load_history
 from driftwarden.gate.documents import RunOutcome, RunStatus
 from driftwarden.gate.event_log import log_outcome
-from driftwarden.gate.rules import list_in_sync
+from driftwarden.gate.verification import list_in_sync
 from driftwarden.remediation.model.status import RevertStatus
 from runtime.function import logger
 from runtime.gate import GateEnvironment

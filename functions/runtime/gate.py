@@ -13,10 +13,10 @@ from typing import Any, TypeAlias
 from pydantic import Field, Json
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnverifiedInvocationError, UsageError
+from driftwarden.gate.approver_policy import ApproverPolicy
 from driftwarden.gate.audit_store import AuditStore, compute_decision_digest
 from driftwarden.gate.documents import Decision, PlanDocument
 from driftwarden.gate.execution_verifier import EnteredState, ExecutionVerifier
-from driftwarden.gate.identity import ApproverPolicy
 from driftwarden.gate.keys import build_plan_key
 from driftwarden.gate.messages.notification import NotificationLinks, build_rejected_invocation_notification
 from driftwarden.notifications.sinks.sns import publish_notification

@@ -16,8 +16,9 @@ from constructs import Construct
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import ResourceState, SourceKind, StackRef, StateOrigin
 from driftwarden.core.text_files import read_text
+from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.permission_check import RevertGrants, digest_physical_id
-from driftwarden.gate.iam.resource_arns import WILDCARD, ArnScope
+from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants
 from driftwarden.remediation.permissions.actions import (
     MULTI_REGION_TYPES,

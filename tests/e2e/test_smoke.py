@@ -16,7 +16,8 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.gate.identity import ApproverPolicy, parse_identity
+from driftwarden.gate.approver_policy import ApproverPolicy
+from driftwarden.gate.identity import parse_identity
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import Inbox
 from scripts.emulator.server import ACCOUNT, REGION, Emulator

@@ -28,8 +28,9 @@ requester function approvals and outcomes, the recorder decisions, and the execu
 
 Where to look:
     documents, keys, audit_store: What is stored about a request.
-    rules, execution_verifier, identity: The checks of a decision, and of who submitted it.
-    scope, executor: What a request selects, and how that is applied with `driftwarden.remediation`.
+    rules, execution_verifier, identity, approver_policy: The checks of a decision, and of who submitted it.
+    scope, plan_limits: What a request selects.
+    revalidation, executor, verification: How that is applied with `driftwarden.remediation`, and checked.
     iam/: The check of a plan against the revert role, and the session policy of each write.
     messages/: What approvers read.
     client, record_text: The `driftwarden revert` commands use these.

@@ -19,8 +19,10 @@ from driftwarden.core.selector import SELECT_ALL
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, PlanDocument, ResourceResult
 from driftwarden.gate.expiry import EndedFindings
-from driftwarden.gate.rules import PlanEntry, describe_plan_change, is_unchanged
-from driftwarden.gate.scope import build_selector, limit_plan, limit_scan
+from driftwarden.gate.plan_limits import limit_plan
+from driftwarden.gate.revalidation import describe_plan_change, is_unchanged
+from driftwarden.gate.rules import PlanEntry
+from driftwarden.gate.scope import build_selector, limit_scan
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.remediation.apply.evidence import check_reverted, list_stale_items
 from driftwarden.remediation.apply.order import add_revert_dependencies, sort_by_dependency

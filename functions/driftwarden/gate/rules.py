@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, TypeAlias
 
-from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatch, UnknownPlan, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
@@ -18,14 +17,8 @@ from driftwarden.gate.documents import (
     Decision,
     DecisionType,
     PlanDocument,
-    ResourceResult,
-    RunStatus,
-    Verification,
-    VerificationStatus,
-    VerifiedResource,
 )
-from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RefusalKind, RemovableResource
-from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
 
 PlanEntry: TypeAlias = PlannedResource | RemovableResource
 
@@ -170,136 +163,3 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
         f"({existing.execution}). That decision stands.{delivery_note} For another one, "
         f"request the revert again."
     )
-
-
-def is_unchanged(before: PlanEntry, current: PlanEntry) -> bool:
-    """Return whether a plan entry is identical to the approved one."""
-    return before.to_dict() == current.to_dict()
-
-
-def describe_plan_change(before: PlanEntry, current: PlanEntry) -> str:
-    """Describe how a plan entry differs from the approved one."""
-    if not (isinstance(before, PlannedResource) and isinstance(current, PlannedResource)):
-        return "its undeclared values changed"
-
-    reasons = []
-    if before.live_digest != current.live_digest:
-        reasons.append("its live values changed")
-    is_replaced = before.physical_id != current.physical_id
-    if is_replaced or _get_baseline_values(before) != _get_baseline_values(current):
-        reasons.append("its expected values or its physical id changed")
-    return " and ".join(reasons) or "its planned update changed"
-
-
-def _get_baseline_values(planned: PlannedResource) -> list[dict[str, Any]]:
-    changes: list[dict[str, Any]] = planned.to_dict()["changes"]
-    return [{name: change[name] for name in ("path", "to") if name in change} for change in changes]
-
-
-def verify_resources(
-    decision: Decision, current: PlanContent, reverted: Mapping[str, Answer]
-) -> list[VerifiedResource]:
-    """Determine the drift status of each approved resource after a revert.
-
-    Args:
-        decision: The approval that was executed.
-        current: A plan of the same scope, created after the revert. What it still lists counts as drift.
-        reverted: Whether the scan behind that plan read the planned values, by logical id.
-    """
-    unread = {
-        r.logical_id: r for r in current.refused if r.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)
-    }
-    still_drifted, still_undeclared = _list_logical_ids(current)
-
-    results = []
-    for name in decision.logical_ids:
-        answer = reverted.get(name, YES)
-        status = VerificationStatus.IN_SYNC
-        reason = ""
-        if name in still_drifted:
-            status = VerificationStatus.DRIFTED
-            reason = "it differs from the expected values after the revert"
-        elif name in still_undeclared:
-            status = VerificationStatus.DRIFTED
-            reason = "undeclared values are present after the revert"
-        elif name in unread:
-            status = VerificationStatus.UNKNOWN
-            reason = unread[name].reason
-        elif not answer.is_yes:
-            status = VerificationStatus.DRIFTED if answer.is_no else VerificationStatus.UNKNOWN
-            reason = answer.reason
-        results.append(VerifiedResource(logical_id=name, proof=status, reason=reason))
-    return results
-
-
-def reconcile_results(
-    results: Sequence[ResourceResult], verification: Verification
-) -> tuple[list[ResourceResult], Verification]:
-    """Update the executor's results with what the later rescan found.
-
-    1. REVERTED becomes UNCONFIRMED if the rescan read the earlier values again (`stale_paths`). SQS can
-       return either for a minute (SetQueueAttributes reference).
-    2. UNCONFIRMED becomes FAILED if the resource was deleted, or REVERTED if it is now in sync.
-
-    What is then still unconfirmed may yet take effect, so its paths are removed from the rescan's drift.
-    """
-    stale = {entry.logical_id: entry.stale_paths for entry in verification.resources}
-    in_sync = list_in_sync(verification)
-    drifted = {(entry.logical_id, entry.path) for entry in verification.still_drifted}
-
-    def settle(result: ResourceResult) -> ResourceResult:
-        name = result.logical_id
-        if result.status is RevertStatus.REVERTED and stale.get(name):
-            reason = "a second read returned the earlier value; the next scan shows which one stays"
-            return result.model_copy(update={"status": RevertStatus.UNCONFIRMED, "reason": reason})
-        if result.status is not RevertStatus.UNCONFIRMED:
-            return result
-        if (name, "") in drifted:  # The finding of a deleted resource has no path.
-            return result.model_copy(update={"status": RevertStatus.FAILED, "reason": "it was deleted"})
-        if name not in in_sync or any((name, change.path) in drifted for change in result.remaining):
-            return result
-        return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": "", "remaining": []})
-
-    settled = list(map(settle, results))
-    pending: set[tuple[str, str]] = set()
-    for result in settled:
-        if result.status is RevertStatus.UNCONFIRMED:
-            pending.update((result.logical_id, change.path) for change in result.remaining)
-            pending.update((result.logical_id, path) for path in stale.get(result.logical_id, ()))
-
-    drift = [entry for entry in verification.still_drifted if (entry.logical_id, entry.path) not in pending]
-    return settled, verification.model_copy(update={"still_drifted": drift})
-
-
-def determine_run_status(
-    decision: Decision, results: Sequence[ResourceResult], verification: Verification | None
-) -> RunStatus:
-    """Return REVERTED if all approved resources were reverted and verified.
-
-    The status is UNCONFIRMED if the only exceptions await confirmation, FAILED if nothing was applied, and
-    PARTIALLY_REVERTED otherwise.
-
-    Args:
-        decision: The approval, which lists the logical ids to revert.
-        results: The revert result of each resource.
-        verification: The check after the revert. With None, no resource counts as verified.
-    """
-    reverted = {result.logical_id for result in results if result.status is RevertStatus.REVERTED}
-    unconfirmed = {result.logical_id for result in results if result.status is RevertStatus.UNCONFIRMED}
-    unverified = set(decision.logical_ids) - (reverted & list_in_sync(verification))
-    if not unverified:
-        return RunStatus.REVERTED
-    if not any(
-        r.status.is_applied or r.is_partial or r.status is RevertStatus.NOT_CONVERGED for r in results
-    ):
-        return RunStatus.FAILED
-    if unverified <= unconfirmed:
-        return RunStatus.UNCONFIRMED
-    return RunStatus.PARTIALLY_REVERTED
-
-
-def list_in_sync(verification: Verification | None) -> set[str]:
-    """Return the logical ids of the resources that the rescan found in sync."""
-    if verification is None:
-        return set()
-    return {entry.logical_id for entry in verification.resources if entry.proof is VerificationStatus.IN_SYNC}

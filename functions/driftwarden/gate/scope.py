@@ -1,37 +1,16 @@
-"""Limit a scan and its plan to what a requester selected.
-
-A request names either findings (`scope.paths`), or a whole stack or construct. An approval applies the whole
-plan, so each item that must not be applied becomes a refusal here.
-
-Terms:
-    safeguard, concern: Reasons to apply an item only if its finding is requested by id, such as "it denies
-        access". The planner has already cleared the safeguard of such an item, but not its concern.
-    put-back: A change that restores something missing. The removal of its possible replacement waits for it.
-"""
+"""Limit a scan to what a requester selected: findings (`scope.paths`), a construct, or a whole stack."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
-from driftwarden.remediation.model.plan import (
-    PlanContent,
-    PlannedResource,
-    PlanScope,
-    RefusalKind,
-    RefusedResource,
-    RemovableResource,
-    sort_by_severity,
-)
+from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.reports.display import format_suppression
 from driftwarden.scan.evaluate.evaluation import apply_selection
 from driftwarden.scan.evaluate.finding_ids import select_findings
@@ -100,133 +79,3 @@ def limit_scan(scan: StackScanDetails, scope: PlanScope) -> StackScanDetails:
         findings = tuple(replace(f, suppression=f.suppression or d.suppression) for f, d in pairs)
         results.append(replace(result, differences=differences, findings=findings))
     return replace(scan, settings=replace(scan.settings, only=only), results=tuple(results))
-
-
-def limit_plan(plan: PlanContent, scope: PlanScope) -> PlanContent:
-    """Return the plan of a limited scan with only the items that an approval applies, and their warnings.
-
-    An item in the scope becomes a refusal if it cannot be removed, if it has a concern and was not requested
-    by its id, or if it may replace a value that is not put back.
-    """
-    requested_resources = scope.paths.keys()
-    has_finding_ids = bool(requested_resources)
-    steps = [step for step in plan.resources if not has_finding_ids or step.logical_id in requested_resources]
-    removals = [entry for entry in plan.removals if entry.logical_id in requested_resources or scope.removals]
-    refused = [
-        entry for entry in plan.refused if not has_finding_ids or entry.logical_id in requested_resources
-    ]
-
-    rules = _ExclusionRules(plan, has_finding_ids=has_finding_ids)
-
-    applied_steps = []
-    for step in steps:
-        refused += [_refuse(plan, step, item) for item in step.changes if rules.is_left_out(step, item)]
-        limited_step = _drop_changes(step, partial(rules.is_left_out, step))
-        if limited_step.changes:
-            applied_steps.append(limited_step)
-
-    applied_removals = []
-    for entry in removals:
-        refused += [_refuse(plan, entry, item) for item in entry.items if rules.is_left_out(entry, item)]
-        if items := tuple(item for item in entry.items if not rules.is_left_out(entry, item)):
-            applied_removals.append(entry.model_copy(update={"items": items}))
-
-    if not (has_finding_ids or scope.removals):
-        # No removal was requested. Still list the blocked ones, such as an added denial, so that the approver
-        # sees that they stay.
-        for entry in plan.removals:
-            refused += [_refuse(plan, entry, item) for item in entry.removable if rules.is_blocked(item)]
-
-    fields = {
-        "scope": scope,
-        "refused": sort_by_severity(refused),
-        "resources": sort_by_severity(applied_steps),
-        "removals": sort_by_severity(applied_removals),
-    }
-    return _rate_plan(plan.model_copy(update=fields))
-
-
-class _ExclusionRules:
-    """Decides which items a request leaves out. The request is for finding ids, or for a whole stack."""
-
-    def __init__(self, plan: PlanContent, *, has_finding_ids: bool) -> None:
-        self._put_backs = plan.put_backs
-        self._has_finding_ids = has_finding_ids
-        refused = {(entry.logical_id, item.path_segments) for entry in plan.refused for item in entry.changes}
-        blocked = {(name, item.path_segments) for name, item in plan.list_items() if self.is_blocked(item)}
-        self._unwritten = refused | blocked
-
-    def is_blocked(self, item: PlanItem) -> bool:
-        """Return whether an item is left out, whatever happens to the other items."""
-        if isinstance(item, PlannedRemoval) and item.cannot:
-            return True
-        if item.safeguard:
-            return True
-        return bool(item.concern) and not self._has_finding_ids
-
-    def is_left_out(self, entry: PlannedResource | RemovableResource, item: PlanItem) -> bool:
-        """Return whether an item is blocked, or must wait for a put-back that is not written."""
-        if self.is_blocked(item):
-            return True
-        put_backs = self._put_backs.get((entry.logical_id, item.path_segments), ())
-        if self._unwritten.isdisjoint(put_backs):
-            return False
-        if self._has_finding_ids:
-            return True
-
-        # In a request for a stack, only the removal of an IAM policy waits, because a role may now depend on
-        # it. A critical one is more likely an intruder's, so it is removed anyway.
-        removes_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
-        return removes_policy and item.severity is not SeverityLevel.CRITICAL
-
-
-def _rate_plan(plan: PlanContent) -> PlanContent:
-    """Drop the risks of the items that were left out, and set the severity to the highest that remains."""
-    applied = {(name, item.path): item for name, item in plan.list_items()}
-    risks = tuple(risk for risk in plan.risks if (risk.logical_id, risk.path) in applied)
-    levels = [risk.severity for risk in risks]
-    levels += filter(None, (item.severity for item in applied.values()))
-    severity = min(levels, key=lambda level: level.rank, default=None)
-    return plan.model_copy(update={"risks": risks, "severity": severity})
-
-
-def _drop_changes(step: PlannedResource, is_left_out: Callable[[PlanItem], bool]) -> PlannedResource:
-    """Drop the changes whose live value is kept, with the properties and warnings that only they need."""
-    changes = tuple(item for item in step.changes if not is_left_out(item))
-    written = {_get_property(item.path) for item in changes}
-    written |= {_get_property(dependent.path) for item in changes for dependent in item.dependents}
-    unwritten = {_get_property(item.path) for item in step.changes} - written
-    return step.model_copy(
-        update={
-            "changes": changes,
-            "properties": tuple(name for name in step.properties if name not in unwritten),
-            "warnings": tuple(text for text in step.warnings if _get_property(text) not in unwritten),
-        }
-    )
-
-
-def _get_property(text: str) -> str:
-    """Return the top-level property with which a path or a warning starts."""
-    return re.split(r"[.:\[]", text, maxsplit=1)[0]
-
-
-def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item: PlanItem) -> RefusedResource:
-    if isinstance(item, PlannedRemoval) and item.cannot:
-        kind = RefusalKind.REFUSED
-        reason = item.cannot
-    else:
-        kind = RefusalKind.LEFT_ALONE
-        finding = plan.get_finding_id(entry.logical_id, item.path)
-        why = item.safeguard or item.concern or "it may replace a declared value that is not put back"
-        reason = f"left out because {why}; to revert it, request the finding {finding}"
-
-    sides = item.model_dump(include={"path", "from_", "to", "severity"}, by_alias=True, exclude_unset=True)
-    return RefusedResource(
-        logical_id=entry.logical_id,
-        type=entry.type,
-        physical_id=entry.physical_id,
-        kind=kind,
-        reason=reason,
-        changes=(PlannedChange.model_validate({**sides, "reason": item.reason}),),
-        left_alone=(),
-    )

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import NotAllowed
-from driftwarden.gate.identity import ApproverPolicy
+from driftwarden.gate.approver_policy import ApproverPolicy
 from tests.support.gate.harness import GateHarness
 
 ANN = "arn:aws:iam::123456789012:user/ann"

@@ -11,7 +11,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.core.errors import IdentityUnknown, NotAllowed
-from driftwarden.gate.identity import ApproverPolicy, look_up_execution_caller, parse_identity
+from driftwarden.gate.approver_policy import ApproverPolicy
+from driftwarden.gate.identity import look_up_execution_caller, parse_identity
 from tests.support.tables import table
 
 STS = "arn:aws:sts::111122223333:assumed-role"

@@ -155,11 +155,11 @@ def test_only_a_global_table_is_written_in_other_regions(kind: str, region: str)
 )
 def test_choice_among_arn_kinds(kinds: list[str], record: ResourceState, names: set[str]) -> None:
     formats = {"test:Update": tuple(f"arn:aws:test:::{kind}/{{}}" for kind in kinds)}
-    with patch("driftwarden.gate.iam.resource_arns._load_formats", return_value=formats):
+    with patch("driftwarden.gate.iam.resource_arns.load_formats", return_value=formats):
         assert resolve_names("test:Update", record) == names
 
 
 def test_arn_without_a_kind_does_not_match_every_type() -> None:
     formats = {"test:Update": ("arn:aws:test:::{}", "arn:aws:test:::zone/{}")}
-    with patch("driftwarden.gate.iam.resource_arns._load_formats", return_value=formats):
+    with patch("driftwarden.gate.iam.resource_arns.load_formats", return_value=formats):
         assert "zone/b" in resolve_names("test:Update", make_state("Test::Item", "a", ZoneId="b"))

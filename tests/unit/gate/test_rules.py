@@ -23,18 +23,15 @@ from driftwarden.gate.documents import (
     Verification,
     VerificationStatus,
 )
+from driftwarden.gate.revalidation import describe_plan_change, is_unchanged
 from driftwarden.gate.rules import (
     DecisionRequest,
     build_decision,
     build_plan_document,
-    describe_plan_change,
-    determine_run_status,
-    is_unchanged,
     matches_execution_input,
-    reconcile_results,
     validate_plan,
-    verify_resources,
 )
+from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource
 from driftwarden.remediation.model.status import RevertStatus
 from tests.support.gate.builders import (

@@ -10,7 +10,8 @@ import pytest
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.gate.scope import build_selector, limit_plan, limit_scan, resolve_findings
+from driftwarden.gate.plan_limits import limit_plan
+from driftwarden.gate.scope import build_selector, limit_scan, resolve_findings
 from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails

@@ -11,17 +11,15 @@ from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.gate.documents import Decision, PlanDocument, RunStatus, VerificationStatus
+from driftwarden.gate.revalidation import describe_plan_change
 from driftwarden.gate.rules import (
     build_already_decided_error,
     build_decision,
     build_plan_document,
-    describe_plan_change,
-    determine_run_status,
     matches_execution_input,
     matches_plan,
-    reconcile_results,
-    verify_resources,
 )
+from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.plan import PlannedResource
 from driftwarden.remediation.model.status import RevertStatus

@@ -14,7 +14,8 @@ from typing import Any, TypeAlias
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.gate.iam.resource_arns import WILDCARD, ArnScope, resolve_arns
+from driftwarden.gate.iam.arn_formats import WILDCARD
+from driftwarden.gate.iam.resource_arns import ArnScope, resolve_arns
 from driftwarden.remediation.permissions.actions import (
     CLOUD_CONTROL_WRITES,
     MAX_SESSION_POLICY_CHARS,

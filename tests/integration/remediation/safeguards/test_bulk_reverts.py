@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.gate.scope import limit_plan
+from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.text import render_revert_plan

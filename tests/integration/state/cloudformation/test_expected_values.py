@@ -11,7 +11,8 @@ import pytest
 
 from driftwarden.compare.lossy_text import may_be_damaged, restore_text
 from driftwarden.core.model import DeletedResource, LiveResource, Outcome
-from driftwarden.gate.scope import limit_plan, limit_scan, resolve_findings
+from driftwarden.gate.plan_limits import limit_plan
+from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.stack import scan_with_details

@@ -11,7 +11,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.selector import SELECT_ALL
-from driftwarden.gate.scope import limit_plan
+from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.text import render_revert_plan

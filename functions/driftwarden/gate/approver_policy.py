@@ -1,0 +1,156 @@
+"""The four-eyes check: requester and approvers are different people, and each approver is allowed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import NotAllowed
+from driftwarden.core.installation import Installation, get_installation, join_advice
+from driftwarden.gate.documents import Decision
+from driftwarden.gate.execution_verifier import ExecutionInfo, ExecutionVerifier
+from driftwarden.gate.identity import (
+    CallerIdentity,
+    look_up_execution_caller,
+    matches_any_pattern,
+    parse_identity,
+)
+
+_SSO_SESSION: Final = re.compile(r":assumed-role/AWSReservedSSO_[^/]+/(?P<user>.+)")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApproverPolicy:
+    """A deployment's rules for who may approve, as ARN glob patterns.
+
+    Attributes:
+        approvers: Allowed approvers. If empty, any principal that may start `decide` is allowed.
+        groups: Members by group name. One member of every group must approve.
+        personal_identities: Users and roles that each belong to one person who has no other identity.
+    """
+
+    approvers: Sequence[str] = ()
+    groups: Mapping[str, Sequence[str]]
+    personal_identities: Sequence[str] = ()
+
+    def refuse_self_approval(self, requested_by: str | None, decided_by: str | None) -> None:
+        """Refuse an approval whose self-reported names already show one person.
+
+        This saves an honest user the wait for CloudTrail. It allows nothing: `verify_identities` still
+        checks every approval that passes.
+
+        Args:
+            requested_by: The name in the request, if any. The command sends the caller's ARN.
+            decided_by: The name in the approval, if any.
+
+        Raises:
+            NotAllowed: Both names belong to the same user or shared role.
+        """
+        if not requested_by or not decided_by:
+            return
+        if self._normalize_name(requested_by) == self._normalize_name(decided_by):
+            raise NotAllowed(
+                "You cannot approve a request of your own user or role. Nothing was changed, and another "
+                f"person can still approve it. {_advise_working_alone()} Then cancel this request, and "
+                "request the revert again."
+            )
+
+    def _normalize_name(self, name: str) -> str:
+        """Remove the parts of a self-reported ARN that can differ between the sessions of one person."""
+        if session := _SSO_SESSION.search(name):
+            return f"user {session['user']}"
+        if ":assumed-role/" not in name:
+            return name
+        role = name.rpartition("/")[0]
+        if matches_any_pattern(f"{role}/*", self.personal_identities):
+            # Its sessions can have different source identities, which only CloudTrail shows.
+            return name
+        return role
+
+    def verify_identities(
+        self, run: ExecutionInfo, decision: Decision, verifier: ExecutionVerifier
+    ) -> tuple[CallerIdentity, list[CallerIdentity]]:
+        """Look up a run's requester and approvers in CloudTrail and check them against this policy.
+
+        Args:
+            run: The `run` execution. Its input names the requester's `revert` execution.
+            decision: The approval, which names the approvers' `decide` executions.
+            verifier: Confirms each execution with states:DescribeExecution.
+
+        Returns:
+            The requester and the list of approvers.
+
+        Raises:
+            IdentityUnknown: CloudTrail does not have all the events yet. This can take minutes.
+            NotAllowed: The identities violate the policy.
+        """
+        request = verifier.require_execution(str(run.input["request"]), verifier.revert_arn)
+        decisions = [
+            verifier.require_execution(execution, verifier.decide_arn) for execution in decision.executions
+        ]
+        requester = self._identify_caller(request, verifier.clients)
+        approvers = [self._identify_caller(execution, verifier.clients) for execution in decisions]
+        self.check(requester, approvers)
+        return requester, approvers
+
+    def _identify_caller(self, execution: ExecutionInfo, clients: Clients) -> CallerIdentity:
+        return parse_identity(
+            look_up_execution_caller(clients, execution.arn, execution.started_at), self.personal_identities
+        )
+
+    def check(self, requester: CallerIdentity, approvers: Sequence[CallerIdentity]) -> None:
+        """Enforce the four-eyes rule and the approver lists.
+
+        Raises:
+            NotAllowed: A principal is shared, two principals may be the same person, an approver is not
+                allowed, or a required group did not approve.
+        """
+        for identity in (requester, *approvers):
+            if not identity.person:
+                advice = get_installation().advise("or add the role to personal_identities")
+                raise NotAllowed(
+                    f"{identity.arn} does not identify an individual, and a revert requires two people. "
+                    "Nothing was changed. "
+                    f"{join_advice('Request and approve as IAM Identity Center or IAM users', advice)}. "
+                    f"{_advise_working_alone()}"
+                )
+
+        for number, approver in enumerate(approvers):
+            if not approver.is_distinct_from(requester):
+                raise NotAllowed(
+                    f"Approver {approver.arn} and requester {requester.arn} may be the same person, and a "
+                    "revert requires two people. Nothing was changed. Request the revert again and use a "
+                    f"different approver. {_advise_working_alone()}"
+                )
+            for other in approvers[:number]:
+                if not approver.is_distinct_from(other):
+                    raise NotAllowed(
+                        f"Approvers {other.arn} and {approver.arn} may be the same person, so they count "
+                        "once. Nothing was changed. Request the revert again and add a different approver."
+                    )
+            if self.approvers and not matches_any_pattern(approver.canonical_arn, self.approvers):
+                raise NotAllowed(
+                    f"{approver.arn} is not an allowed approver. Nothing was changed. Request the revert "
+                    "again and use one of the configured approvers."
+                )
+        self._check_groups(approvers)
+
+    def _check_groups(self, approvers: Sequence[CallerIdentity]) -> None:
+        missing = [
+            name
+            for name, members in self.groups.items()
+            if not any(matches_any_pattern(identity.canonical_arn, members) for identity in approvers)
+        ]
+        if missing:
+            raise NotAllowed(
+                f"Required approval is missing from: {', '.join(sorted(missing))}. Nothing was changed. "
+                "Request the revert again and include an approver from each group."
+            )
+
+
+def _advise_working_alone() -> str:
+    installation = get_installation(default=Installation.CONFIG_FILE)
+    return f"If you work alone, {installation.advise_value('four_eyes', 'false', 'no')}."

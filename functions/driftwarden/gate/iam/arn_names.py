@@ -1,0 +1,107 @@
+"""Find the names that fill an ARN format, in the properties or the physical id of a resource.
+
+The format `arn:aws:iam::111122223333:role/{}` has the kind `role` and one placeholder. For a role, the name
+is its physical id. For an inline policy, the names are those in its `Roles`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from driftwarden.core.model import ResourceState
+from driftwarden.gate.iam.arn_formats import get_arn_kind
+
+_KINDS_WITH_GENERATED_IDS: Final = frozenset(
+    {"db-proxy", "db-proxy-endpoint", "network-interface", "queryloggingconfig", "target-group"}
+)
+"""ARN kinds whose id is not the physical id. Unless the state has the ARN, any id is allowed."""
+
+
+def list_property_values(record: ResourceState, names: Sequence[str]) -> list[str]:
+    """Return the recorded and live strings in the properties with these lower-case names."""
+    values = []
+    for properties in (record.properties, record.observed or {}):
+        for key, value in properties.items():
+            if key.lower() not in names:
+                continue
+            if isinstance(value, list):
+                values.extend(value)
+            else:
+                values.append(value)
+    return [value for value in values if isinstance(value, str) and value]
+
+
+def matches_type_name(arn_format: str, record: ResourceState) -> bool:
+    """Return whether the ARN's kind is a part of the type's name, as `cluster` is of `DBCluster`."""
+    kind = _normalize_name(get_arn_kind(arn_format))
+    return bool(kind) and kind in _normalize_name(record.resource_type.rpartition("::")[2])
+
+
+def find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
+    """Yield values for a format's placeholders, from a property or the physical id."""
+    placeholder_count = arn_format.count("{}")
+    if not placeholder_count or _lacks_id(get_arn_kind(arn_format), record):
+        yield ()  # Each placeholder becomes `*`.
+        return
+    if not matches_type_name(arn_format, record):
+        # The ARN is that of a parent, such as the role of an inline policy.
+        values = find_names_in_properties(arn_format, record)
+        yield from ((name,) for name in values)
+        # Also try the physical id if no property names the parent, or if the parent is a hosted zone, whose
+        # id a record set may have only there. For IAM, only the properties count.
+        if (values and ":route53:" not in arn_format) or ":iam:" in arn_format:
+            return
+    yield from _split_physical_id(arn_format, record)
+
+
+def _split_physical_id(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
+    """Yield the parts of the physical id that may fill a format's placeholders."""
+    placeholder_count = arn_format.count("{}")
+    identifier = record.physical_id
+    if identifier.startswith("arn:"):
+        return
+    if identifier.startswith(("http://", "https://")):
+        identifier = identifier.rpartition("/")[2]
+    if ":ssm:" in arn_format:
+        identifier = identifier.lstrip("/")
+    identifier = identifier.removeprefix(f"{get_arn_kind(arn_format)}/")
+
+    # A composite id has several parts. Those without a letter, such as a version number, are no names.
+    parts = tuple(identifier.split("|"))
+    if len(parts) > 1:
+        parts = tuple(part for part in parts if any(char.isalpha() for char in part))
+    if placeholder_count == 1:
+        path = str(record.properties.get("Path") or "/").strip("/")
+        prefix = ""
+        if ":iam:" in arn_format and path:
+            prefix = f"{path}/"
+        yield from ((prefix + part,) for part in parts)
+    elif parts:
+        yield parts[-placeholder_count:]
+
+
+def _lacks_id(kind: str, record: ResourceState) -> bool:
+    """Return whether only AWS knows the id in an ARN, as for a DNS record that has its zone's name."""
+    if kind == "hostedzone" and "::RecordSet" in record.resource_type:
+        starts_with_zone_id = record.physical_id.find("|") > 0
+        return "HostedZoneId" not in record.properties and not starts_with_zone_id
+    return kind in _KINDS_WITH_GENERATED_IDS
+
+
+def find_names_in_properties(arn_format: str, record: ResourceState) -> list[str]:
+    """Return the names in properties named after the ARN kind, such as `Roles` or `FunctionName`."""
+    kind = _normalize_name(get_arn_kind(arn_format))
+    if not kind:
+        return []
+    names = list_property_values(record, (kind, f"{kind}s", f"{kind}name", f"{kind}id"))
+    if kind == "loggroup":
+        return sorted(set(names))  # A slash is part of the name.
+    # A value can be an ARN or a URL, which ends with the name.
+    last = (name.rpartition("/")[2].rpartition(":")[2] for name in names)
+    return sorted({str(name) for name in last if name})
+
+
+def _normalize_name(text: str) -> str:
+    return re.sub(r"[^a-z0-9]", "", text.lower())
