@@ -14,8 +14,8 @@ from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.executor import check_approved, list_stale_paths
 from driftwarden.gate.masked_values import digest_masked_values
+from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
-from driftwarden.gate.messages.text import render_nested_advice
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.gate.scope import limit_scan, resolve_findings

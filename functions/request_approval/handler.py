@@ -21,14 +21,11 @@ from driftwarden.gate.event_log import log_request
 from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES, ExecutionInfo
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
 from driftwarden.gate.keys import build_request_name, build_run_name
-from driftwarden.gate.messages.notification import (
-    build_approval_notification,
-    build_outcome_notification,
-    build_waiting_notification,
-    count_hidden_warnings,
-)
+from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
+from driftwarden.gate.messages.notification import build_waiting_notification
+from driftwarden.gate.messages.outcome import build_outcome_notification
+from driftwarden.gate.messages.outcome_text import render_cause
 from driftwarden.gate.messages.review import build_review, get_scope
-from driftwarden.gate.messages.text import render_cause
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.model.plan import PlanContent

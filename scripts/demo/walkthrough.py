@@ -18,7 +18,8 @@ from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.gate.documents import RunStatus
-from driftwarden.gate.messages.text import render_approval_text, render_outcome_text
+from driftwarden.gate.messages.approval_text import render_approval_text
+from driftwarden.gate.messages.outcome_text import render_outcome_text
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.text import format_alert_text
 from scripts.demo.sample_stack import EDITED_VALUES, TEMPLATE, SampleStack

@@ -11,8 +11,9 @@ from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.client import PlanRecord, RequestSummary
 from driftwarden.gate.documents import SHORT_ID_LENGTH, Decision, RunOutcome
+from driftwarden.gate.messages.approval_text import format_scope, render_plan
 from driftwarden.gate.messages.fields import build_plan_entries
-from driftwarden.gate.messages.text import format_scope, render_nested_advice, render_plan
+from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.scope import describe_scope
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.status import RevertStatus

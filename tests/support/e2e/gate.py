@@ -8,7 +8,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
-from driftwarden.gate.messages.text import render_approval_text, render_outcome_text
+from driftwarden.gate.messages.approval_text import render_approval_text
+from driftwarden.gate.messages.outcome_text import render_outcome_text
 from scripts.emulator.deployment import Deployment, Notification
 from scripts.emulator.server import REGION, Emulator
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

@@ -9,12 +9,9 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.documents import Decision, PlanDocument, RunOutcome, RunStatus
-from driftwarden.gate.messages.notification import (
-    NotificationLinks,
-    build_approval_notification,
-    build_outcome_notification,
-    count_hidden_warnings,
-)
+from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
+from driftwarden.gate.messages.notification import NotificationLinks
+from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.size import MAX_BYTES
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.remediation.model.status import RevertStatus

@@ -8,12 +8,10 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.documents import PlanDocument
-from driftwarden.gate.messages.notification import (
-    build_approval_notification,
-    build_outcome_notification,
-    build_rejected_invocation_notification,
-)
-from driftwarden.gate.messages.text import render_cause, render_outcome_text
+from driftwarden.gate.messages.approval import build_approval_notification
+from driftwarden.gate.messages.notification import build_rejected_invocation_notification
+from driftwarden.gate.messages.outcome import build_outcome_notification
+from driftwarden.gate.messages.outcome_text import render_cause, render_outcome_text
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from tests.support.gate.builders import (

@@ -1,0 +1,116 @@
+"""Build the SNS notification that asks approvers to decide on a plan."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.gate.documents import SCHEMA_VERSION, SHORT_ID_LENGTH, ApprovalRequest, PlanDocument
+from driftwarden.gate.messages.approval_text import render_approval_text
+from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
+from driftwarden.gate.messages.fields import (
+    MAX_TEXT_LENGTH,
+    build_decision_inputs,
+    build_plan_entries,
+    build_stack_fields,
+    count_omitted,
+    truncate_optional,
+)
+from driftwarden.gate.messages.notification import NotificationLinks, build_stack_notification
+from driftwarden.gate.messages.size import build_largest_fitting, fits_in_message
+from driftwarden.gate.scope import describe_scope
+from driftwarden.notifications.alert.message import Alert
+
+
+def build_approval_notification(
+    approval: ApprovalRequest,
+    plan: PlanDocument,
+    links: NotificationLinks,
+    editors: Mapping[str, str],
+    *,
+    is_reminder: bool = False,
+) -> Alert:
+    """Build the notification that requests approval of a plan. It never includes the task token.
+
+    Args:
+        approval: The pending request, with its requester, reason and deadline.
+        plan: The redacted plan.
+        links: Locations of the stored plan and the state machines.
+        editors: Who made each edit, by finding id.
+        is_reminder: Whether the `kind` is `approvalReminder` instead of `approvalRequested`.
+
+    Returns:
+        An alert that fits in an SNS message. See `count_hidden_warnings`.
+    """
+    count = format_count(len({name for name, _ in plan.plan.list_items()}), "resource")
+    if is_reminder:
+        kind = "approvalReminder"
+        summary = f"{count} still to approve"
+    else:
+        kind = "approvalRequested"
+        summary = f"{count} to approve"
+
+    header = _build_request_header(approval, plan, links)
+    if any(item.reopens_access for _, item in plan.plan.list_items()):
+        summary = f"REOPENS ACCESS, {summary}"
+        header["reopensAccess"] = True
+    header["kind"] = kind
+
+    lists = build_plan_entries(plan.plan, editors)
+    warnings = lists.pop("warnings")
+
+    # `omitted` counts the entries that do not fit. `hidden` counts such warnings, which an approver must
+    # acknowledge by giving the complete plan id.
+    def make(limit: int, warning_limit: int = len(warnings)) -> Alert:
+        payload = {
+            **header,
+            "warnings": warnings[:warning_limit],
+            **{name: entries[:limit] for name, entries in lists.items()},
+            "omitted": count_omitted(limit, **{name: len(entries) for name, entries in lists.items()}),
+            "hidden": count_omitted(warning_limit, warnings=len(warnings)),
+        }
+        return build_stack_notification(payload, render_approval_text, plan.plan.severity or "info", summary)
+
+    best = build_largest_fitting(make, max(map(len, lists.values())))
+    # Warnings have priority. They are truncated only if they exceed the limit on their own.
+    if fits_in_message(best):
+        return best
+    return build_largest_fitting(lambda warning_limit: make(0, warning_limit), len(warnings))
+
+
+def count_hidden_warnings(notification: Alert) -> int:
+    """Return the number of plan warnings omitted from an approval notification."""
+    return int(json.loads(notification.json)["hidden"].get("warnings", 0))
+
+
+def _build_request_header(
+    approval: ApprovalRequest, plan: PlanDocument, links: NotificationLinks
+) -> dict[str, Any]:
+    """Return the fields of a request that are the same at every size."""
+    content = plan.plan
+    arguments = ("revert", "approve", plan.plan_id[:SHORT_ID_LENGTH], "--reason", "reviewed")
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "planId": plan.plan_id,
+        "number": approval.number,
+        **build_stack_fields(content.stack_id),
+        "requestedBy": truncate_optional(approval.requested_by),
+        "reason": shorten(approval.reason, MAX_TEXT_LENGTH),
+        "requestedAt": approval.requested_at,
+        "expiresAt": approval.expires_at,
+        "execution": approval.execution,
+        "scope": describe_scope(content),
+        "decide": {
+            "approvals": links.approvals,
+            "stateMachine": links.decide,
+            "console": build_state_machine_url(links.decide),
+            **build_decision_inputs(plan.plan_id),
+        },
+        "commands": {"approve": format_cli_command(links.deployment, *arguments)},
+        "plan": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(approval.execution),
+    }

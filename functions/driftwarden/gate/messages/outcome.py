@@ -1,0 +1,169 @@
+"""Build the SNS notification that says how a revert ended."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from driftwarden.core.advice import format_cli_command
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.truncate import shorten
+from driftwarden.gate.documents import SCHEMA_VERSION, Decision, RunOutcome, RunStatus
+from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
+from driftwarden.gate.messages.fields import (
+    MAX_NAME_LENGTH,
+    MAX_TEXT_LENGTH,
+    build_nested_input,
+    build_remaining_entry,
+    build_result_entry,
+    build_stack_fields,
+    count_omitted,
+    truncate_optional,
+)
+from driftwarden.gate.messages.notification import NotificationLinks, build_stack_notification
+from driftwarden.gate.messages.outcome_text import render_outcome_text
+from driftwarden.gate.messages.size import build_largest_fitting
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.remediation.model.status import RevertStatus
+
+_SUBJECTS: Final = {
+    RunStatus.REVERTED: "reverted",
+    RunStatus.UNCONFIRMED: "applied, not yet confirmed",
+    RunStatus.PARTIALLY_REVERTED: "partially reverted",
+    RunStatus.REJECTED: "rejected, nothing was changed",
+    RunStatus.EXPIRED: "expired, nothing was changed",
+    RunStatus.CANCELLED: "cancelled, nothing was changed",
+    RunStatus.STOPPED: "the execution was stopped",
+    RunStatus.FAILED: "the revert failed",
+}
+_LEVELS: Final = {
+    RunStatus.REVERTED: "info",
+    RunStatus.UNCONFIRMED: "info",
+    RunStatus.REJECTED: "info",
+    RunStatus.CANCELLED: "info",
+    RunStatus.FAILED: "error",
+}
+"""Starts the subject of an outcome that lists no remaining drift. Other outcomes are warnings."""
+
+
+def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
+    """Build the notification of a run's outcome, truncated to the SNS size limit."""
+    remaining = outcome.still_drifted
+    verified = outcome.verified_resources
+    summary = _SUBJECTS[outcome.ending]
+    level = _LEVELS.get(outcome.ending, "warning")
+
+    # A request for a whole stack has no `findings`, and covers all drift. The most severe is listed first.
+    requested = (outcome.scope or {}).get("findings")
+    requested_but_open = [entry for entry in remaining if requested is None or entry.id in requested]
+    if requested_but_open:
+        level = requested_but_open[0].severity
+        summary += f", {len(remaining):,} still drifted"
+        if outcome.ending is RunStatus.REVERTED:
+            summary = f"{format_count(len(requested_but_open), 'finding')} left out, the rest reverted"
+    elif remaining:
+        # They have alerts of their own, so they do not make a successful revert urgent.
+        summary += f", {format_count(len(remaining), 'other finding')} open"
+
+    if nested := outcome.nested_stacks:
+        summary += f", {len(nested):,} nested stack(s) not reverted"
+    if steps := outcome.follow_ups:
+        summary += f", {format_count(len(steps), 'step')} to take"
+    if level == "info" and (nested or steps):
+        level = "warning"
+
+    def make(limit: int) -> Alert:
+        payload = _build_outcome_payload(outcome, links, limit)
+        return build_stack_notification(payload, render_outcome_text, level, summary)
+
+    longest = max(len(outcome.results), len(verified), len(remaining), len(nested), len(steps))
+    return build_largest_fitting(make, longest)
+
+
+def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
+    """Return the link and input that request the rest of the scope, or None if a retry does not apply."""
+    has_failed = any(not result.status.is_applied for result in outcome.results)
+    is_unfinished = has_failed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
+    if not links.revert or not is_unfinished:
+        return None
+
+    scope = outcome.scope or {}
+    # A request for a stack is repeated whole, with the untruncated name. One for findings is narrowed to
+    # those that the rescan still found.
+    if "findings" not in scope:
+        scope = {**build_stack_fields(outcome.stack_id), "stack": outcome.stack, **scope}
+    elif outcome.verification:
+        scope = {"findings": [e.id for e in outcome.verification.still_drifted if e.id in scope["findings"]]}
+    if scope.get("findings") == []:
+        return None
+
+    execution_input = {**scope, "reason": outcome.reason or "retry"}
+    again = {"console": build_state_machine_url(links.revert), "input": execution_input}
+    if ids := scope.get("findings"):
+        again["command"] = format_cli_command(
+            links.deployment, "revert", "request", *ids, "--reason", "retry"
+        )
+    return again
+
+
+def _build_outcome_payload(outcome: RunOutcome, links: NotificationLinks, limit: int) -> dict[str, Any]:
+    # Problems come first, because the list may be truncated.
+    results = sorted(
+        outcome.results, key=lambda entry: (entry.status == "reverted", not entry.reason, entry.logical_id)
+    )
+    verified = outcome.verified_resources
+    remaining = outcome.still_drifted
+    nested = outcome.nested_stacks
+    pending = {result.logical_id for result in results if result.status is RevertStatus.UNCONFIRMED}
+    unverified = [entry for entry in verified if entry.proof != "inSync" and entry.logical_id not in pending]
+    return {
+        "schemaVersion": SCHEMA_VERSION,
+        "kind": outcome.ending.value,
+        "planId": outcome.plan_id,
+        "number": outcome.number,
+        **build_stack_fields(outcome.stack_id),
+        "requestedBy": truncate_optional(outcome.requested_by),
+        "reason": shorten(outcome.reason, MAX_TEXT_LENGTH),
+        "requester": truncate_optional(outcome.requester),
+        "approver": truncate_optional(outcome.approver),
+        "endedAt": outcome.ended_at,
+        "execution": outcome.execution,
+        "decision": _build_decision_fields(outcome.decision),
+        "results": [build_result_entry(result) for result in results[:limit]],
+        "unproved": [
+            {
+                "logicalId": shorten(entry.logical_id, MAX_NAME_LENGTH),
+                "reason": shorten(entry.reason, MAX_TEXT_LENGTH),
+            }
+            for entry in unverified[:limit]
+        ],
+        "stillDrifted": [build_remaining_entry(entry) for entry in remaining[:limit]],
+        "nestedStacks": [build_nested_input(name, outcome.stack_id) for name in nested[:limit]],
+        "followUps": [shorten(step, 2 * MAX_TEXT_LENGTH) for step in outcome.follow_ups[:limit]],
+        "notCompared": len(outcome.not_compared),
+        "omitted": count_omitted(
+            limit,
+            results=len(results),
+            unproved=len(unverified),
+            stillDrifted=len(remaining),
+            nestedStacks=len(nested),
+            followUps=len(outcome.follow_ups),
+        ),
+        "error": truncate_optional(outcome.error, 2 * MAX_TEXT_LENGTH),
+        "outcome": {"uri": links.document.uri, "console": links.document.console_url},
+        "watch": build_execution_url(outcome.execution),
+        "again": _build_retry_instructions(outcome, links),
+    }
+
+
+def _build_decision_fields(decision: Decision | None) -> dict[str, Any] | None:
+    if decision is None:
+        return None
+    return {
+        "decision": decision.decision,
+        "decidedBy": truncate_optional(decision.decided_by),
+        "decidedAt": decision.decided_at,
+        "reason": shorten(decision.reason, MAX_TEXT_LENGTH),
+        "execution": decision.execution,
+        "resources": len(decision.resources),
+        "removals": len(decision.removals),
+    }
