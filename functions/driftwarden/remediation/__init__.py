@@ -6,7 +6,7 @@ Suppose that a template declares `DelaySeconds: 1`, and a scan finds 9. The reve
                 safeguards/   Refuse the item if it would do damage, or require that it is selected by path.
                 write/        Build `SetQueueAttributes` in a dry run, which sends nothing.
                 permissions/  List the IAM actions of that request, so that the gate can check its role.
-    2. Approve  A person confirms the plan in the terminal (`text.py`), or through `driftwarden.gate`.
+    2. Approve  A person confirms the plan in the terminal (`text/`), or through `driftwarden.gate`.
     3. Apply    apply/        Lock the stack, and read and plan the queue again. Stop if it has changed.
                 write/        Send the request.
     4. Verify   apply/        Read the queue until AWS returns 1.

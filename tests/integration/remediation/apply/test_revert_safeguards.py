@@ -11,7 +11,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import sending
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.edit_planner import EditPlanner
-from driftwarden.remediation.text import render_revert_plan
+from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource
 from driftwarden.secrets import Redactor

@@ -12,7 +12,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.remediation.plan.risks import list_plan_warnings
-from driftwarden.remediation.text import render_revert_plan
+from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.bulk import ALLOW, DENY, add_records, list_items
 from tests.support.reverts.iam_documents import TRUST

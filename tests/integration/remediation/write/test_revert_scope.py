@@ -12,7 +12,7 @@ from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import sending
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.text import render_result
+from driftwarden.remediation.text.results import render_result
 from driftwarden.remediation.write import merge
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update

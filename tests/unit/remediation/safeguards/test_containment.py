@@ -14,7 +14,7 @@ from driftwarden.core.selector import SELECT_ALL
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack
-from driftwarden.remediation.text import render_revert_plan
+from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.reports.next_steps import StackCommands

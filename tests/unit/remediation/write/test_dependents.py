@@ -10,7 +10,7 @@ from driftwarden.compare.elements import get_property
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.remediation.text import list_item_notes
+from driftwarden.remediation.text.plans import list_item_notes
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import list_types

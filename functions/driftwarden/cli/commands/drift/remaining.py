@@ -8,9 +8,9 @@ from dataclasses import replace
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.selector import ResourceSelector
-from driftwarden.remediation import text
 from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.remediation.text.results import render_not_compared, render_remaining_drift
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
 
 
@@ -30,7 +30,7 @@ def print_remaining_drift(
         )
         findings = (*(finding for finding in findings if finding.logical_id not in stale), *report.findings)
         if any(map(is_incomplete, report.resources)):
-            session.out.print_lines(text.render_not_compared(report))
+            session.out.print_lines(render_not_compared(report))
 
     # AWS accepted these reverts, and may still apply them.
     pending = set()
@@ -38,4 +38,4 @@ def print_remaining_drift(
         if result.status is RevertStatus.UNCONFIRMED:
             pending |= {(result.logical_id, finding.path) for finding in result.remaining}
     remaining = [finding for finding in findings if (finding.logical_id, finding.path) not in pending]
-    session.out.print_lines(text.render_remaining_drift(remaining))
+    session.out.print_lines(render_remaining_drift(remaining))

@@ -22,9 +22,11 @@ from driftwarden.core.errors import DriftwardenError, StateUnreadable
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import StackRef, StackState
-from driftwarden.remediation import text
 from driftwarden.remediation.accept import accept, is_acceptable, plan_accept
 from driftwarden.remediation.apply.revert import format_unreadable_state
+from driftwarden.remediation.text.names import format_stack
+from driftwarden.remediation.text.plans import render_accept_plan
+from driftwarden.remediation.text.results import render_no_drift, render_not_compared
 from driftwarden.remediation.write.scope import is_requested
 from driftwarden.reports.text import format_masked, format_mismatches
 from driftwarden.scan.settings import ScanSettings
@@ -112,7 +114,7 @@ def _remediate_stack(session: CommandSession, options: DriftOptions, scanned: St
     session.out.print_lines(format_mismatches(report))
     session.out.print_lines(format_masked(report))
     if not any(_needs_remediation(finding, options, settings) for finding in report.findings):
-        session.out.print_lines(text.render_no_drift(report, options.action))
+        session.out.print_lines(render_no_drift(report, options.action))
         if options.revert:
             return report_nothing_to_revert(session, scanned)
         return SUCCESS
@@ -148,12 +150,12 @@ def _accept(session: CommandSession, options: DriftOptions, scanned: StackScanDe
     if not options.expires:
         check_version_writable(scanned.scanner.state)
     plan = plan_accept(scanned, reason=options.reason, expires=options.expires)
-    session.out.print_lines(text.render_accept_plan(plan))
-    session.out.print_lines(text.render_not_compared(scanned.report))
+    session.out.print_lines(render_accept_plan(plan))
+    session.out.print_lines(render_not_compared(scanned.report))
 
     ref = scanned.report.ref
     advice = SOURCE_ADVICE[ref.source]
-    fields = {"stack": text.format_stack(ref), "count": plan.count}
+    fields = {"stack": format_stack(ref), "count": plan.count}
     if plan.count and not (options.dry_run or options.yes):
         session.store.control.check_can_accept(ref)
     if confirm_changes(session, options, plan.count, f"{advice.accept_prompt.format(**fields)}?"):

@@ -24,11 +24,18 @@ from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path, matches_path
 from driftwarden.core.model import Outcome, Path, StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
-from driftwarden.remediation import text
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.remediation.text.names import format_stack, summarize_names
+from driftwarden.remediation.text.plans import list_removed, render_revert_plan
+from driftwarden.remediation.text.results import (
+    render_follow_ups,
+    render_not_compared,
+    render_result,
+    render_summary,
+)
 from driftwarden.scan.stack import StackScanDetails
 
 PARTIAL: Final = 2
@@ -53,10 +60,8 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
     removals = selected_paths or None
     if options.remove_undeclared:
         removals = SELECT_ALL
-    session.out.print_lines(
-        text.render_revert_plan(plan, partial(_format_revert_command, plan.ref), removals)
-    )
-    session.out.print_lines(text.render_not_compared(scanned.report))
+    session.out.print_lines(render_revert_plan(plan, partial(_format_revert_command, plan.ref), removals))
+    session.out.print_lines(render_not_compared(scanned.report))
 
     jobs = build_jobs(plan, SELECT_ALL, removals)
     results: list[RevertResult] = []
@@ -78,8 +83,8 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
 
     print_remaining_drift(session, scanned, results)
     kept_count = _count_kept_values(plan, with_removals=options.remove_undeclared)
-    summary = text.render_summary(results, plan.refused, kept_count)
-    session.out.print_lines([*text.render_follow_ups(results), summary])
+    summary = render_summary(results, plan.refused, kept_count)
+    session.out.print_lines([*render_follow_ups(results), summary])
 
     selection_status = _check_selected_paths(session, scanned.report, settings.only, jobs)
     if kept_count or _has_failures(plan, results):
@@ -167,7 +172,7 @@ def _execute_revert(
     with session.out.show_progress(f"reverting {plan.ref.name}") as progress:
 
         def print_result(result: RevertResult) -> None:
-            session.out.print_lines(text.render_result(plan.ref, result))
+            session.out.print_lines(render_result(plan.ref, result))
             if progress:
                 progress(next(done), total)
 
@@ -179,13 +184,13 @@ def _execute_revert(
 def _format_revert_prompt(
     plan: PlanContent, jobs: Sequence[RevertJob], removals: ResourceSelector | None
 ) -> str:
-    stack_label = text.format_stack(plan.ref)
+    stack_label = format_stack(plan.ref)
     step_count = sum(job.step is not None for job in jobs)
     revert_text = f"Revert {step_count} resource(s) of {stack_label}"
-    removed = text.list_removed(plan, removals)
+    removed = list_removed(plan, removals)
     if not removed:
         return f"{revert_text}?"
-    removal_text = f"REMOVE {len(removed)} undeclared value(s) ({text.summarize_names(removed)})"
+    removal_text = f"REMOVE {len(removed)} undeclared value(s) ({summarize_names(removed)})"
     if step_count:
         return f"{revert_text}, and {removal_text}?"
     return f"{removal_text} from {stack_label}?"

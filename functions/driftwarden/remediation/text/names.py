@@ -1,0 +1,38 @@
+"""Phrases that plans and results share. Control characters in names are escaped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from driftwarden.core.advice import SOURCE_ADVICE
+from driftwarden.core.formatting.names import truncate_list
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import StackRef
+
+_MAX_NAMES: Final = 8
+
+
+def summarize_names(names: Sequence[str]) -> str:
+    """Shorten a list for a prompt: `Role:Policies.debug, Orders:Tags.team, and 3 more`."""
+    return ", ".join(truncate_list(names, _MAX_NAMES))
+
+
+def format_stack(ref: StackRef) -> str:
+    """Return `MyStack (eu-west-1)` with control characters escaped."""
+    return f"{escape_controls(ref.name)} ({escape_controls(ref.region)})"
+
+
+def format_resource(logical_id: str, resource_type: str) -> str:
+    """Return `Orders (AWS::SQS::Queue)`."""
+    return f"{escape_controls(logical_id)} ({escape_controls(resource_type)})"
+
+
+def format_list(texts: Iterable[str]) -> str:
+    """Join texts with commas."""
+    return ", ".join(map(escape_controls, texts))
+
+
+def format_replace_advice(ref: StackRef) -> str:
+    """Return the advice for a value that AWS cannot update."""
+    return f"If it cannot be restored by hand, {SOURCE_ADVICE[ref.source].replace}."

@@ -1,0 +1,194 @@
+"""Render the plan of a revert or an accept for the terminal, with all names and values escaped."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final, TypeAlias
+
+from driftwarden.core.advice import SOURCE_ADVICE
+from driftwarden.core.formatting.lines import StyledLine, format_change_lines
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.model import ABSENT, StackRef
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.accept import AcceptPlan
+from driftwarden.remediation.model.items import PlanItem, PlannedChange
+from driftwarden.remediation.model.plan import (
+    PlanContent,
+    PlannedResource,
+    RefusalKind,
+    RefusedResource,
+    RemovableResource,
+    sort_by_severity,
+)
+from driftwarden.remediation.plan.risks import list_plan_warnings
+from driftwarden.remediation.text.names import (
+    format_list,
+    format_replace_advice,
+    format_resource,
+    format_stack,
+)
+from driftwarden.reports.next_steps import format_deletion_advice
+
+_GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
+
+
+CommandFormatter: TypeAlias = Callable[[str, str], str]
+"""Returns the shell command that selects one item, given its logical id and path."""
+
+
+def render_revert_plan(
+    plan: PlanContent, format_command: CommandFormatter, removals: ResourceSelector | None = None
+) -> Iterator[StyledLine]:
+    """Render a plan's warnings, items and refusals. `removals` selects the undeclared values to remove."""
+    yield StyledLine(
+        f"{format_stack(plan.ref)}: --revert plan (AWS <- {SOURCE_ADVICE[plan.ref.source].expected}), "
+        f"{format_count(len(plan.resources), 'resource')}",
+        "title",
+    )
+    yield from _render_reopened_access(plan, removals)
+    for logical_id, warning in list_plan_warnings(plan, removals=removals is not None):
+        yield StyledLine(f"  ! WARNING {escape_controls(logical_id)}: {escape_controls(warning)}", "warn")
+
+    entries: list[PlannedResource | RemovableResource] = [*plan.resources, *plan.removals]
+    for entry in sort_by_severity(entries):
+        if isinstance(entry, PlannedResource):
+            yield from _render_step(plan.ref, entry, format_command)
+        else:
+            yield from _render_removal(entry, format_command, removals)
+    for refusal in plan.refused:
+        if refusal.kind is not RefusalKind.NOT_COMPARED:
+            yield from _render_refusal(plan.ref, refusal)
+
+    if count := len(list_removed(plan, removals)):
+        total = f"  {format_count(count, 'undeclared value')} to REMOVE"
+        if any(item.to is not None for entry in plan.removals for item in entry.items):
+            total += " or reset"
+        yield StyledLine(total, "warn")
+
+
+def _render_reopened_access(plan: PlanContent, removals: ResourceSelector | None) -> Iterator[StyledLine]:
+    lines = []
+    for name, item in plan.list_items():
+        selector = SELECT_ALL if isinstance(item, PlannedChange) else removals
+        if item.reopens_access and item.is_selected(name, selector):
+            location = f"{name}:{item.path}".removesuffix(":")
+            lines.append(StyledLine(escape_controls(f"    {location} ({item.concern})"), "bad"))
+
+    if lines:
+        yield StyledLine("  These writes REOPEN ACCESS, and may undo incident response:", "bad")
+        yield from lines
+
+
+def _render_removal(
+    removal: RemovableResource, format_command: CommandFormatter, selector: ResourceSelector | None
+) -> Iterator[StyledLine]:
+    yield StyledLine(f"  - {format_resource(removal.logical_id, removal.type)}: undeclared values", "bad")
+    for item in removal.items:
+        if item.to is None:
+            after: object = ABSENT
+            how = f"removed by {item.how}"
+        else:
+            after = item.to
+            how = item.how
+
+        yield from format_change_lines(item.path, item.from_, after)
+        yield from map(StyledLine, list_item_notes(removal.logical_id, item, format_command))
+        if item.cannot:
+            yield StyledLine(f"        NOT removable — {escape_controls(item.cannot)}", "warn")
+        elif item.is_selected(removal.logical_id, selector):
+            yield StyledLine(f"        {escape_controls(how)}", "dim")
+        elif not item.safeguard:
+            yield StyledLine("        left alone without --remove-undeclared", "dim")
+
+
+def list_item_notes(logical_id: str, item: PlanItem, format_command: CommandFormatter) -> list[str]:
+    """Return the indented lines with an item's severity, dependent changes and safeguard."""
+    notes = [*item.notes, *(dependent.description for dependent in item.dependents)]
+    if item.safeguard:
+        notes += [
+            f"KEPT unless selected by path, because {item.safeguard}:",
+            f"  {format_command(logical_id, item.path)}",
+        ]
+    return [f"        {escape_controls(note)}" for note in notes]
+
+
+def list_removed(plan: PlanContent, selector: ResourceSelector | None) -> list[str]:
+    """Return the selected removals as `Role:Policies.debug`."""
+    names = []
+    for removal in plan.removals:
+        for item in removal.removable:
+            if item.is_selected(removal.logical_id, selector):
+                names.append(escape_controls(f"{removal.logical_id}:{item.path}"))
+    return names
+
+
+def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
+    """Render the findings, refusals and deleted resources of an accept plan."""
+    ref = plan.state.ref
+    drifted = [acceptance for acceptance in plan.acceptances if acceptance.findings]
+    yield StyledLine(
+        f"{format_stack(ref)}: --accept plan ({SOURCE_ADVICE[ref.source].expected} <- AWS), "
+        f"{format_count(len(drifted), 'resource')}",
+        "title",
+    )
+    for acceptance in plan.acceptances:
+        yield StyledLine(f"  ~ {format_resource(acceptance.logical_id, acceptance.resource_type)}", "bad")
+        for finding in acceptance.findings:
+            yield from format_change_lines(format_path(finding.path), finding.expected, finding.live)
+            severity = finding.severity
+            yield StyledLine(f"        {severity.level}: {escape_controls(severity.reason)}", "warn")
+        for change, reason in acceptance.refused:
+            yield StyledLine(
+                f"      ! {escape_controls(format_path(change.path))}: NOT accepted — {escape_controls(reason)}",
+                "warn",
+            )
+    for finding in plan.deleted:
+        yield StyledLine(
+            f"  - {format_resource(finding.logical_id, finding.resource_type)}: deleted in AWS; "
+            f"its record is kept. {format_deletion_advice(ref, finding.resource_type)}",
+            "bad",
+        )
+
+
+def _render_step(
+    ref: StackRef, step: PlannedResource, format_command: CommandFormatter
+) -> Iterator[StyledLine]:
+    yield StyledLine(f"  ~ {format_resource(step.logical_id, step.type)}", "bad")
+    for change in step.changes:
+        yield from format_change_lines(change.path or "put back", change.live, change.recorded)
+        yield from map(StyledLine, list_item_notes(step.logical_id, change, format_command))
+    for key in step.preserved:
+        yield StyledLine(
+            f"      = preserves the tag {escape_controls(key)}, which an AWS service wrote", "dim"
+        )
+    yield from _render_left_alone(ref, step.left_alone)
+    if step.kept:
+        yield StyledLine(
+            f"      = keeps the live value (expected value unknown): {format_list(step.kept)}", "dim"
+        )
+
+
+def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledLine]:
+    glyph = _GLYPHS.get(refusal.kind, "✗")
+    verdict = "left alone" if refusal.kind is RefusalKind.LEFT_ALONE else "could not revert"
+    advice = ""
+    if refusal.kind is RefusalKind.UPDATE_NOT_SUPPORTED:
+        advice = f". {format_replace_advice(ref)}"
+    name = f"{escape_controls(ref.name)}/{format_resource(refusal.logical_id, refusal.type)}"
+    yield StyledLine(f"  {glyph} {name}: {verdict} — {escape_controls(refusal.reason)}{advice}", "warn")
+    for change in refusal.changes:
+        yield from format_change_lines(change.path, change.live, change.recorded)
+        yield from (StyledLine(f"        {escape_controls(note)}") for note in change.notes)
+    yield from _render_left_alone(ref, refusal.left_alone)
+
+
+def _render_left_alone(ref: StackRef, paths: tuple[str, ...]) -> Iterator[StyledLine]:
+    """List the undeclared values that stay, because they cannot be told from AWS defaults."""
+    if paths:
+        yield StyledLine(
+            f"      ! {SOURCE_ADVICE[ref.source].left_alone}, so the revert LEAVES "
+            f"{format_count(len(paths), 'AWS-authored value')} untouched: {format_list(paths)}",
+            "warn",
+        )
