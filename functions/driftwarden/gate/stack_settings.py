@@ -19,7 +19,7 @@ from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.write.dry_run import AccessCheck
-from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.settings import ScanSettings, SnapshotComparer

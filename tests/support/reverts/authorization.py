@@ -16,7 +16,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
-from driftwarden.remediation.plan.child_removal import ChildRemover
+from driftwarden.remediation.apply.child_removal import ChildRemover
 from driftwarden.remediation.write.update import UpdateContext
 from tests.support.infra.simulator import ALLOWED, WRONG_RESOURCE_TYPE, Request, simulate
 from tests.support.reverts.request_targets import list_target_arns

@@ -17,7 +17,8 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, LiveResource, ResourceState
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.sender import RevertTimeouts
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.responses import get_path

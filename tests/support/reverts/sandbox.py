@@ -24,7 +24,7 @@ from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter

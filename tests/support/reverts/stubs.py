@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from driftwarden.aws.clients import Clients
-from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.remediation.write.sender import RevertTimeouts
 
 Requests = list[tuple[str, dict[str, Any]]]
 RunUpdate = Callable[..., Requests]

@@ -14,10 +14,10 @@ from typing import Final
 
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.model import Path
+from driftwarden.remediation.apply.child_removal import select_removals
 from driftwarden.remediation.model.jobs import RevertJob
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.plan.child_removal import select_removals
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import ResolvedRemoval, plan_removal
 from driftwarden.remediation.plan.step import ResourcePlan

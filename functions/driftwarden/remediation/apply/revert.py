@@ -15,6 +15,7 @@ from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import StateError, StateUnreadable, UpdateFailed
 from driftwarden.core.model import Properties, ResourceState, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.remediation.apply.child_removal import RemovalClientFactory
 from driftwarden.remediation.apply.confirmation import ConfirmationRecorder
 from driftwarden.remediation.apply.order import (
     add_revert_dependencies,
@@ -25,10 +26,9 @@ from driftwarden.remediation.apply.worker import RevertWorker
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.plan.child_removal import RemovalClientFactory
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
-from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings

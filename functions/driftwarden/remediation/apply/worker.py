@@ -19,6 +19,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, StateError, log_internal_error
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import OtherStacks, Outcome, Properties, ResourceState
+from driftwarden.remediation.apply.child_removal import ChildRemover, RemovalClientFactory
 from driftwarden.remediation.apply.evidence import check_reverted
 from driftwarden.remediation.apply.notes import add_blocked, add_follow_ups, add_withheld, find_withheld
 from driftwarden.remediation.apply.replanning import PlanNotApplicable, Replanner
@@ -26,12 +27,11 @@ from driftwarden.remediation.apply.writer import ResourceWriter
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.plan.child_removal import ChildRemover, RemovalClientFactory
 from driftwarden.remediation.plan.policy_copies import select_copies
 from driftwarden.remediation.plan.recreation import prepare_recreation
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
-from driftwarden.remediation.write.update import RevertTimeouts
+from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -20,7 +20,8 @@ from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import CompleteUpdate
-from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
+from driftwarden.remediation.write.sender import RevertTimeouts
+from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.resolve_baseline import unwrap_secrets

@@ -1,4 +1,4 @@
-"""Plan and carry out the removal of added policies and child resources, one at a time.
+"""Plan the removal of an added policy or child resource.
 
 An `Addition` is a child that no stack declares, such as a subscription to a topic. Its `collection` declares
 how such children are listed and removed. `collection.removal` is either the requests to send, or a text that
@@ -7,48 +7,15 @@ says why they are never removed.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
 from functools import partial
-from itertools import groupby
-from typing import TypeAlias
 
-from driftwarden.aws.clients import Clients
-from driftwarden.core.difference import Difference
-from driftwarden.core.errors import DriftwardenError, UpdateFailed
-from driftwarden.core.findings import Finding, Kind
-from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT
 from driftwarden.remediation.model.items import RemovalMethod
-from driftwarden.remediation.model.jobs import RevertJob, RevertResult
-from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.write.dry_run import DryRunner
-from driftwarden.remediation.write.update import RevertTimeouts, UpdateContext
-from driftwarden.resources.spec.children import Child, Removal
-from driftwarden.resources.spec.iam_actions import get_iam_action
+from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.additions import Addition
-from driftwarden.scan.resource.result import ResourceScanResult
-
-RemovalClientFactory: TypeAlias = Callable[[ResourceState, Sequence[str], Sequence[str]], Clients]
-"""Returns clients for a parent that may call only the given IAM actions on the given ARNs."""
-
-
-def select_removals(job: RevertJob, scanned: ResourceScanResult) -> list[Addition]:
-    """Return the additions that the job's plan shows and that are selected, in removal order."""
-    if job.removal is None or scanned.children is None:
-        return []
-    planned = job.paths & {item.path_segments for item in job.removal.removable}
-    selected = []
-    for item in scanned.differences:
-        if item.kind is Kind.ADDITION and not item.suppression and item.printed_path in planned:
-            selected.append(replace(scanned.children.additions[item.path], difference=item))
-
-    # Reversed within a collection, so that the API path /a/b is removed before /a.
-    ordered: list[Addition] = []
-    for _, group in groupby(selected, lambda addition: addition.collection):
-        ordered += reversed(list(group))
-    return ordered
 
 
 def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRunner) -> RemovalMethod:
@@ -66,7 +33,7 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
     # Without clients this is a dry run. The request templates take their parameters from `child`.
     update = UpdateContext(read.refresh(), clients=None, desired={}, live={}, drifted=frozenset())
     update.read_context.responses["child"] = addition.child
-    run = runner.run_writer(update, partial(_send_writes, removal))
+    run = runner.run_writer(update, partial(send_removal, removal))
     if run.blocker:
         return RemovalMethod(cannot=run.blocker.reason)
 
@@ -76,69 +43,8 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
     return RemovalMethod(how=how, warnings=(removal.warning, *run.warnings))
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ChildRemover:
-    """Removes added policies and child resources from one parent resource."""
-
-    read: ChildReadContext
-    redact: Callable[[Difference], Finding]
-    get_clients: RemovalClientFactory
-    timeouts: RevertTimeouts
-    pause: Callable[[float], None]
-    check_stack: Callable[[], None]
-
-    def remove_all(self, additions: Iterable[Addition], result: RevertResult) -> RevertResult:
-        """Remove and verify each addition, and add every failure to the parent's `result`."""
-        for addition in additions:
-            try:
-                if self._remove(addition):
-                    continue
-                status = RevertStatus.UNCONFIRMED
-                problem = "AWS still lists it"
-            except DriftwardenError as error:
-                status = RevertStatus.FAILED
-                problem = str(error)
-            result = result.add_note(status, f"{format_path(addition.difference.printed_path)}: {problem}")
-            result = replace(result, remaining=(*result.remaining, self.redact(addition.difference)))
-        return result
-
-    def _remove(self, addition: Addition) -> bool:
-        """Send the removal and return whether the child then disappears from the listing."""
-        collection = addition.collection
-        child = addition.child
-        if child is None or isinstance(collection.removal, str):
-            raise UpdateFailed("it cannot be removed")
-        self.pause(0)  # Raises if the revert was interrupted.
-        self._send(collection.removal, child)
-        for delay in self.timeouts.verify_delays:
-            self.pause(delay)
-            listed = self.read.refresh().list_children(collection)
-            if collection.identify(child) not in map(collection.identify, listed):
-                return True
-        return False
-
-    def _send(self, removal: Removal, child: Child) -> None:
-        read = self.read.refresh()
-        if removal.has_dependents and removal.has_dependents(child, read):
-            raise UpdateFailed("it was kept, because AWS would also delete what is still attached to it")
-        read.responses["child"] = child
-        actions = [
-            write.action or get_iam_action(read.spec.service, write.operation) for write in removal.writes
-        ]
-        update = UpdateContext(
-            read,
-            clients=self.get_clients(read.record, actions, read.fill(removal.resources)),
-            desired={},
-            live={},
-            drifted=frozenset(),
-            timeouts=self.timeouts,
-            pause=self.pause,
-            check_stack=self.check_stack,
-        )
-        _send_writes(removal, update)
-
-
-def _send_writes(removal: Removal, update: UpdateContext) -> None:
+def send_removal(removal: Removal, update: UpdateContext) -> None:
+    """Send the requests that remove one child."""
     for write in removal.writes:
         request = update.fill(write.params)
         if request is not ABSENT:

@@ -25,7 +25,8 @@ from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
-from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.safeguards.snapshot_values import is_initial
 from driftwarden.remediation.write.dependents import Dependent, add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties

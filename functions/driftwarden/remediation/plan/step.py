@@ -32,6 +32,7 @@ from driftwarden.remediation.model.plan import (
 )
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards import preconditions
+from driftwarden.remediation.safeguards.declared_warnings import list_warnings
 from driftwarden.remediation.safeguards.shared_resources import list_conflict_warnings
 from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import add_dependents
@@ -198,7 +199,7 @@ class StepPlanner:
         if unread := ", ".join(sorted(self.builder.deletions.unread)):
             yield f"a value names {unread}, which could not be read and may no longer exist"
         if not self.is_recreation:
-            yield from preconditions.list_warnings(self.record, complete, self.live)
+            yield from list_warnings(self.record, complete, self.live)
         yield from list_conflict_warnings(self.record, self.desired, self.context)
         for item in reverted:
             path = format_path(item.printed_path) or self.record.logical_id

@@ -1,4 +1,4 @@
-"""Find the properties that a revert must not write, and the warnings about those that it writes.
+"""Find the properties that a revert must not write.
 
 For example, a create-only property is blocked, and so is a capacity that autoscaling sets. These checks use
 the type's declaration and the stack. The writers' own checks run in `write/dry_run.py`.
@@ -6,9 +6,9 @@ the type's declaration and the stack. The writers' own checks run in `write/dry_
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
@@ -16,19 +16,18 @@ from driftwarden.compare.siblings.autoscaling import get_autoscaled_paths, is_el
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
+from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
+from driftwarden.remediation.safeguards.declared_warnings import differs_at, iter_applicable
+from driftwarden.remediation.safeguards.scaled_values import changes_scaled_value
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts
 from driftwarden.remediation.write.declarations import find_unwritable_reason, get_written_properties
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import list_write_operations
-from driftwarden.resources.registry import get_declared_properties, select_reader, select_writer
-from driftwarden.resources.schema import SchemaPath, get_schema
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Prop, ResourceType, Write
-from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.registry import select_reader, select_writer
+from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ResourceType, Write
 
 _STYLES_THAT_SEND_ALL: Final = frozenset({"whole", "put"})
 """The styles of a `Write` whose request also has the properties that did not drift."""
@@ -57,7 +56,7 @@ def _find_create_only(
 ) -> dict[str, Blocker]:
     blockers = {}
     for pattern in sorted(get_type_rules(record.resource_type).schema.create_only, reverse=True):
-        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern):
+        if pattern[0] in desired.drifted and differs_at(desired.values, live, pattern):
             reason = f"{format_path(pattern)} can only be set when the resource is created"
             blockers[pattern[0]] = Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason)
     return blockers
@@ -113,13 +112,13 @@ def _find_refused(
 ) -> dict[str, Blocker]:
     """Find properties that AWS may be able to update but that are unsafe to revert."""
     blockers = {}
-    warnings = list(_iter_applicable(record, lambda prop: prop.refuse, desired, live))
+    warnings = list(iter_applicable(record, lambda prop: prop.refuse, desired, live))
     # Reversed, so that a property's first declared refusal overwrites its others.
     for path, text in reversed(warnings):
         blockers[path.partition(".")[0]] = Blocker(RefusalKind.REFUSED, f"{path}: {text}")
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
-        if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
+        if pattern[0] in desired.drifted and changes_scaled_value(desired.values, live, pattern, is_scaled):
             reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
             blockers[pattern[0]] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
@@ -149,107 +148,3 @@ def _is_one_request(write: AnyWrite) -> bool:
     return isinstance(write, Write) and (
         write.style in _STYLES_THAT_SEND_ALL or write.finalize_request is not None
     )
-
-
-def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
-    """Return the warnings that the plan shows for this update.
-
-    Args:
-        record: The resource's state.
-        desired: The properties that the revert would write.
-        live: Properties read from AWS.
-
-    Returns:
-        One `path: text` string per side effect or possible replacement.
-    """
-    warnings = _iter_applicable(record, lambda prop: prop.warn, desired, live, RevertWarning.is_triggered_by)
-    declared = tuple(f"{path}: {text}" for path, text in warnings)
-    conditional = [
-        f"{format_path(pattern)}: AWS may not be able to change it without a replacement"
-        for pattern in _get_conditional_create_only(record)
-        if pattern[0] in desired.drifted and _differs(desired.values, live, pattern)
-    ]
-    return (*declared, *conditional)
-
-
-def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
-    """Return a description of each data loss that this update would cause."""
-    return tuple(text for _, text in _iter_applicable(record, _get_data_loss_warning, desired, live))
-
-
-def _get_data_loss_warning(prop: Prop) -> str | RevertWarning:
-    if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data:
-        return prop.warn
-    return ""
-
-
-def _meets_condition(warning: RevertWarning, target: Any, current: Any) -> bool:
-    return warning.when(target, current)
-
-
-def _iter_applicable(
-    record: ResourceState,
-    get_warning: Callable[[Prop], str | RevertWarning],
-    desired: DesiredProperties,
-    live: Properties,
-    applies: Callable[[RevertWarning, Any, Any], bool] = _meets_condition,
-) -> Iterator[tuple[str, str]]:
-    """Yield (dotted path, text) for each changed property whose warning applies to the change."""
-    for path, prop in get_declared_properties(record.resource_type).items():
-        warning = get_warning(prop)
-        if not warning or path.partition(".")[0] not in desired.drifted:
-            continue
-        target = get_path(desired.values, path)
-        current = get_path(live, path)
-        if target is ABSENT:
-            target = prop.reset_value
-        if target == current:
-            continue
-        if isinstance(warning, str):
-            yield path, warning
-        elif applies(warning, target, current):
-            yield path, warning.text
-
-
-def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:
-    schema = get_schema(record.resource_type)
-    if not schema:
-        return ()
-    return schema.conditional_create_only
-
-
-def _differs(desired: Mapping[str, Any], live: Properties, pattern: SchemaPath) -> bool:
-    """Compare at a schema path. Paths inside lists never differ, because `*` selects no element."""
-    path = ".".join(pattern)
-    return bool(get_path(desired, path) != get_path(live, path))
-
-
-def _changes_scaled_value(
-    desired: Mapping[str, Any], live: Properties, pattern: SchemaPath, is_scaled: Callable[[Any], bool]
-) -> bool:
-    """Return whether the revert changes an autoscaled value. `*` in `pattern` is a DynamoDB index."""
-    target = dict(_iter_values(desired, pattern, ()))
-    current = dict(_iter_values(live, pattern, ()))
-    return any(
-        target[location] != current[location]
-        for location in target.keys() & current.keys()
-        if "*" not in pattern or is_scaled({"IndexName": location[pattern.index("*")]})
-    )
-
-
-def _iter_values(
-    value: Any, pattern: SchemaPath, location: tuple[Any, ...]
-) -> Iterator[tuple[tuple[Any, ...], Any]]:
-    """Yield (location, value) for each match of a schema path. List elements are keyed by IndexName."""
-    if not pattern:
-        yield location, value
-    elif pattern[0] == "*":
-        if not isinstance(value, list):
-            return
-        for item in value:
-            name = None
-            if isinstance(item, Mapping):
-                name = item.get("IndexName")
-            yield from _iter_values(item, pattern[1:], (*location, name))
-    elif isinstance(value, Mapping) and value.get(pattern[0], ABSENT) is not ABSENT:
-        yield from _iter_values(value[pattern[0]], pattern[1:], (*location, pattern[0]))

@@ -20,15 +20,11 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, ResourceState, SecretText, SeverityLevel
 from driftwarden.core.property_paths import map_leaves, overlaps
+from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
-from driftwarden.remediation.safeguards.live_values import (
-    LiveValueChecker,
-)
+from driftwarden.remediation.safeguards.live_values import LiveValueChecker
 from driftwarden.remediation.safeguards.model import Safeguard
-from driftwarden.remediation.safeguards.patterns import (
-    gains_blocking_field,
-)
-from driftwarden.remediation.safeguards.preconditions import list_data_losses
+from driftwarden.remediation.safeguards.patterns import gains_blocking_field
 from driftwarden.remediation.safeguards.snapshot_values import is_initial
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import find_recreation

@@ -10,7 +10,7 @@ import copy
 import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Any
 
 from botocore import xform_name
@@ -27,6 +27,7 @@ from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.write.cloud_control.patch import build_patch
 from driftwarden.remediation.write.desired import format_placeholder_refusal
+from driftwarden.remediation.write.sender import RevertTimeouts, WriteRequest
 from driftwarden.remediation.write.write_errors import (
     RETRYABLE_CODES,
     build_update_error,
@@ -42,30 +43,6 @@ from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ListWrite, R
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import refresh_main_response
 from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RevertTimeouts:
-    """Delay schedules of a revert, in seconds.
-
-    Attributes:
-        retry_delays: Before each retry of a throttled or conflicting request.
-        poll_delays: Between reads of a resource that is being updated.
-        verify_delays: Before each read after the write. Some services are eventually consistent.
-    """
-
-    retry_delays: tuple[float, ...] = (1, 2, 4, 8, 15, 30)
-    poll_delays: tuple[float, ...] = (1, 2, 3, 5, *([10.0] * 120))
-    verify_delays: tuple[float, ...] = (0, 1, 2, 4, 8)
-
-
-@dataclass(frozen=True, slots=True)
-class WriteRequest:
-    """One write of an update, and the IAM action that authorizes it. `params` contain plaintext secrets."""
-
-    operation: str
-    action: str
-    params: Mapping[str, Any] = field(repr=False)
 
 
 class UpdateContext:

@@ -14,7 +14,8 @@ from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.types import Prop
@@ -170,7 +171,7 @@ def test_rule_that_the_live_value_already_meets_refuses_but_does_not_warn(
     rule = RevertWarning("it is short", lambda desired, _: desired < 60)
     declared = {"DelaySeconds": Prop(warn=rule, refuse=rule)}
     monkeypatch.setattr(
-        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", lambda _: declared
+        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", lambda _: declared
     )
     live, reverted = {"DelaySeconds": 20}, {"DelaySeconds": 10}
     assert list_warnings(make_record("SQS::Queue", {}), build_desired(live, reverted), live) == ()
@@ -234,7 +235,7 @@ def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: 
     declared = {"DelaySeconds": Prop(warn="it is slow", unset=0)}
     desired = DesiredProperties(values={}, drifted=frozenset(declared))
     with patch(
-        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", return_value=declared
+        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", return_value=declared
     ):
         assert (
             bool(list_warnings(make_record("SQS::Queue", {}), desired, {"DelaySeconds": live})) is is_warned
@@ -245,7 +246,7 @@ def test_removal_is_judged_by_the_value_that_it_resets_to(live: int, is_warned: 
 def test_only_a_marked_warning_is_a_data_loss(loses_data: bool) -> None:
     declared = {"DelaySeconds": Prop(warn=RevertWarning("it is short", loses_data=loses_data))}
     with patch(
-        "driftwarden.remediation.safeguards.preconditions.get_declared_properties", return_value=declared
+        "driftwarden.remediation.safeguards.declared_warnings.get_declared_properties", return_value=declared
     ):
         losses = list_data_losses(make_record("SQS::Queue", {}), build_desired({}, {"DelaySeconds": 1}), {})
     assert bool(losses) is loses_data

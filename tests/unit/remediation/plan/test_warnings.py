@@ -8,7 +8,7 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.remediation.safeguards.preconditions import list_data_losses
+from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.spec.warnings import RevertWarning, always

@@ -10,7 +10,8 @@ import pytest
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.remediation.safeguards.preconditions import find_blockers, list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write import update as update_module
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.writes import apply_update
