@@ -8,19 +8,20 @@ real execution submitted it.
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvocationError
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import ApprovalRequest, Decision
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
 from driftwarden.gate.keys import build_run_name
-from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision, matches_plan
+from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision
 from record_decision.inputs import CancellationInput, DecisionInput
+from record_decision.storage import load_decision, store_decision
 from record_decision.task_token import resume_execution
 from record_decision.votes import add_vote
 from runtime.function import logger
-from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
+from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import parse_input
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def _process_decision(
             "changed. Submit a new decision for the pending request."
         )
 
-    stored, etag, forgery_error = _load_decision(plan_id, approval_requests[0], run, environment)
+    stored, etag, forgery_error = load_decision(plan_id, approval_requests[0], run, environment)
     proposed = None
     if stored is None or forgery_error:
         proposed = _build_new_decision(approval_requests[0], run, request, environment)
@@ -89,7 +90,7 @@ def _process_decision(
             missing = environment.approvals - len(proposed.executions)
             if missing > 0:
                 return _build_response(proposed, missing, run)
-        stored = _store_decision(proposed, environment, forgery_error, etag)
+        stored = store_decision(proposed, environment, forgery_error, etag)
 
     delivered = False
     if run.status == RUNNING:
@@ -105,28 +106,6 @@ def _process_decision(
             "Request the revert again."
         )
     return _build_response(stored, 0, run)
-
-
-class _StoredDecision(NamedTuple):
-    """What S3 has for a run. `decision` is None if the object is missing or malformed."""
-
-    decision: Decision | None
-    etag: str
-    forgery_error: UnverifiedInvocationError | None
-
-
-def _load_decision(
-    plan_id: str, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
-) -> _StoredDecision:
-    """Load and verify a run's decision. Raise if it is forged and may no longer be replaced."""
-    stored, etag = environment.audit_store.get_decision_with_etag(plan_id, approval.number)
-    forgery_error = None
-    if etag:  # An object exists, although it may be malformed.
-        forgery_error = _detect_forgery(stored, approval, run, environment)
-    # Once the run no longer waits, a forged decision is preserved as evidence.
-    if forgery_error and not environment.verifier.find_waiting_state(run):
-        raise forgery_error
-    return _StoredDecision(stored, etag, forgery_error)
 
 
 def _require_same_decision(request: DecisionRequest, stored: Decision, *, delivered: bool) -> None:
@@ -184,48 +163,3 @@ def _build_new_decision(
     if request.decision == "approve" and environment.four_eyes:
         environment.approver_policy.refuse_self_approval(approval.requested_by, request.decided_by)
     return decision
-
-
-def _store_decision(
-    decision: Decision,
-    environment: GateEnvironment,
-    forgery_error: UnverifiedInvocationError | None,
-    etag: str,
-) -> Decision:
-    """Store the decision before it takes effect, so that only one concurrent decision wins.
-
-    Concurrent approvals that count each other as votes are one decision.
-    """
-    if forgery_error is None:
-        return environment.audit_store.put_decision(decision)
-    # Write access to the bucket must not be enough to block decisions.
-    environment.audit_store.replace_forged_decision(decision, etag)
-    report_rejected_invocation(
-        environment, f"{forgery_error} It was replaced by the decision from {decision.execution}."
-    )
-    return decision
-
-
-def _detect_forgery(
-    stored: Decision | None, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
-) -> UnverifiedInvocationError | None:
-    """Return an error unless a real execution submitted the stored decision for this run."""
-    advice = "it was not delivered. Check the object's version history to find who wrote it."
-    prefix = f"The stored decision on plan {approval.plan_id} does not match"
-    if stored is None:
-        return UnverifiedInvocationError(f"{prefix} the decision schema; {advice}")
-
-    verifier = environment.verifier
-    try:
-        source = verifier.require_execution(stored.execution, environment.decide_arn, environment.revert_arn)
-    except UnverifiedInvocationError as error:
-        return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
-
-    mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
-    if not verifier.is_submitted_by(stored, source, run) or stored.run_fields != approval.run_fields:
-        return mismatch
-    if stored.decision == "approve":
-        plan = environment.audit_store.get_plan(stored.ref, stored.plan_id)
-        if not matches_plan(stored, plan):
-            return mismatch
-    return None

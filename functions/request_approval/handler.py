@@ -8,44 +8,29 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from driftwarden.core.errors import (
-    GateError,
-    IdentityUnknown,
-    PublishError,
-    ServiceUnavailableError,
-    UnverifiedInvocationError,
-)
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.errors import GateError, PublishError, UnverifiedInvocationError
 from driftwarden.gate.documents import RunStatus
 from driftwarden.gate.event_log import log_request
-from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES, ExecutionInfo
-from driftwarden.gate.identity import look_up_execution_caller, parse_identity
-from driftwarden.gate.keys import build_request_name, build_run_name
+from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES
 from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
 from driftwarden.gate.messages.notification import build_waiting_notification
-from driftwarden.gate.messages.outcome import build_outcome_notification
-from driftwarden.gate.messages.outcome_text import render_cause
-from driftwarden.gate.messages.review import build_review, get_scope
+from driftwarden.gate.messages.review import build_review
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.model.plan import PlanContent
 from request_approval.events import (
     EXECUTED,
     ApprovalRequestEvent,
-    PartialRunInput,
     build_approval_request,
-    build_outcome,
     format_execution_error,
 )
-from request_approval.finding_history import apply_expiry, record_outcome_events, record_reverted_findings
+from request_approval.outcomes import publish_progress, record_outcome
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import RunInput, parse_input
 from runtime.metrics import emit_deployment_metric
 
 if TYPE_CHECKING:
-    from datetime import datetime
-
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
     from driftwarden.notifications.alert.message import Alert
@@ -140,7 +125,7 @@ def _notify_waiting(_: dict[str, Any], execution: str, environment: GateEnvironm
     reason = ""
     if isinstance(locked, dict):
         reason = format_execution_error(locked) or ""
-    _publish_progress(
+    publish_progress(
         environment, build_waiting_notification(run.stack_id, run.plan_id, run.number, execution, reason)
     )
     return {"notified": True}
@@ -151,7 +136,7 @@ def _notify_outcome(_: dict[str, Any], execution: str, environment: GateEnvironm
     state = environment.verifier.require_state(execution, *_STATUS_BY_STATE)
     if info.machine == environment.run_arn:
         environment.verifier.verify_parent(info)
-    return _record_outcome(environment, info, _STATUS_BY_STATE[state.name], state.input, state.entered_at)
+    return record_outcome(environment, info, _STATUS_BY_STATE[state.name], state.input, state.entered_at)
 
 
 def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
@@ -168,105 +153,13 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
         state_name = last_state.name
         state_input = last_state.input
     error = {"Error": info.status, "Cause": f"at {state_name}; {info.cause or 'no cause given'}"}
-    return _record_outcome(
+    return record_outcome(
         environment,
         info,
         RunStatus.STOPPED.value,
         {**state_input, "error": error},
         info.stopped_at or info.started_at,
     )
-
-
-def _record_outcome(
-    environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any], at: datetime
-) -> dict[str, Any]:
-    """Store and publish an execution's outcome."""
-    # Later entries take precedence, so the verified values overwrite what the input claims.
-    run = PartialRunInput.model_validate(
-        {
-            **info.input,
-            **state_input,
-            # A request for findings leaves it to the planner to name the stack.
-            **state_input.get("plan", {}),
-            **_get_verified_run_id(info),
-            **_resolve_identities(environment, info, state_input),
-        }
-    )
-    digest = _get_received_decision(state_input).get("digest")
-    # The time comes from Step Functions, so that a retry logs the same events under the same day.
-    fields = {"execution": info.arn, "scope": get_scope(info.input), "ended_at": format_timestamp(at)}
-    outcome = build_outcome(run, status, digest, environment.audit_store, **fields)
-    outcome = apply_expiry(outcome, environment)
-
-    # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
-    name = info.name
-    if info.machine != environment.run_arn:
-        name = build_request_name(info.name)
-    links = environment.build_links(environment.audit_store.put_outcome(outcome, name))
-    if info.machine == environment.run_arn:
-        record_outcome_events(outcome, environment)
-    record_reverted_findings(outcome, environment)
-
-    _publish_progress(environment, build_outcome_notification(outcome, links))
-    uri = links.document.uri
-    return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome, uri)}
-
-
-def _resolve_identities(
-    environment: GateEnvironment, info: ExecutionInfo, state_input: dict[str, Any]
-) -> dict[str, str | None]:
-    """Return the requester and approver ARNs from the Identify state or, if available, from CloudTrail."""
-    identity = state_input.get("identity")
-    if isinstance(identity, dict):
-        return {"requester": identity.get("requester"), "approver": identity.get("approver")}
-
-    executions = {
-        "requester": info.input.get("request", info.arn),
-        "approver": _get_received_decision(state_input).get("execution"),
-    }
-    identities: dict[str, str | None] = {}
-    for name, execution in executions.items():
-        identities[name] = None
-        if not execution:
-            continue
-        try:
-            source = environment.verifier.require_execution(
-                str(execution), environment.revert_arn, environment.decide_arn
-            )
-            identities[name] = parse_identity(
-                look_up_execution_caller(environment.clients, source.arn, source.started_at)
-            ).arn
-        except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
-            logger.warning("Failed to identify the %s: %s", name, error)
-    return identities
-
-
-def _get_received_decision(state_input: dict[str, Any]) -> dict[str, Any]:
-    """Return what the recorder sent with the task token, or {} if the run received no decision."""
-    decision = state_input.get("decision")
-    if isinstance(decision, dict):
-        return decision
-    return {}
-
-
-def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
-    """Return the input's plan id and run number only if they match the execution name."""
-    plan_id = info.input.get("planId")
-    number = info.input.get("number")
-    if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
-        return {"planId": plan_id, "number": number}
-    return {"planId": None, "number": None}
-
-
-def _publish_progress(environment: GateEnvironment, notification: Alert) -> None:
-    """Publish a delay or an outcome. Nothing else may reach the outcomes topic."""
-    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
-    try:
-        if topic := environment.outcomes_topic_arn:
-            publish_notification(environment.clients, topic, notification)
-    except PublishError:
-        # An error would fail an execution whose revert succeeded.
-        logger.exception("Failed to publish to the outcomes topic")
 
 
 def _publish_request(environment: GateEnvironment, notification: Alert, plan: PlanContent) -> None:

@@ -1,0 +1,121 @@
+"""Store and publish how a request ended.
+
+Usually its `run` execution ends it. If no run could start, the `revert` execution that planned it does.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
+
+from driftwarden.core.errors import (
+    IdentityUnknown,
+    PublishError,
+    ServiceUnavailableError,
+    UnverifiedInvocationError,
+)
+from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.gate.execution_verifier import ExecutionInfo
+from driftwarden.gate.identity import look_up_execution_caller, parse_identity
+from driftwarden.gate.keys import build_request_name, build_run_name
+from driftwarden.gate.messages.outcome import build_outcome_notification
+from driftwarden.gate.messages.outcome_text import render_cause
+from driftwarden.gate.messages.review import get_scope
+from driftwarden.notifications.alert.message import Alert
+from driftwarden.notifications.sinks.sns import publish_notification
+from request_approval.events import PartialRunInput, build_outcome
+from request_approval.finding_history import apply_expiry, record_outcome_events, record_reverted_findings
+from runtime.function import logger
+from runtime.gate import GateEnvironment
+
+
+def record_outcome(
+    environment: GateEnvironment, info: ExecutionInfo, status: str, state_input: dict[str, Any], at: datetime
+) -> dict[str, Any]:
+    """Store and publish an execution's outcome."""
+    # Later entries take precedence, so the verified values overwrite what the input claims.
+    run = PartialRunInput.model_validate(
+        {
+            **info.input,
+            **state_input,
+            # A request for findings leaves it to the planner to name the stack.
+            **state_input.get("plan", {}),
+            **_get_verified_run_id(info),
+            **_resolve_identities(environment, info, state_input),
+        }
+    )
+    digest = _get_received_decision(state_input).get("digest")
+    # The time comes from Step Functions, so that a retry logs the same events under the same day.
+    fields = {"execution": info.arn, "scope": get_scope(info.input), "ended_at": format_timestamp(at)}
+    outcome = build_outcome(run, status, digest, environment.audit_store, **fields)
+    outcome = apply_expiry(outcome, environment)
+
+    # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
+    name = info.name
+    if info.machine != environment.run_arn:
+        name = build_request_name(info.name)
+    links = environment.build_links(environment.audit_store.put_outcome(outcome, name))
+    if info.machine == environment.run_arn:
+        record_outcome_events(outcome, environment)
+    record_reverted_findings(outcome, environment)
+
+    publish_progress(environment, build_outcome_notification(outcome, links))
+    uri = links.document.uri
+    return {"ending": outcome.ending.value, "outcome": uri, "cause": render_cause(outcome, uri)}
+
+
+def _resolve_identities(
+    environment: GateEnvironment, info: ExecutionInfo, state_input: dict[str, Any]
+) -> dict[str, str | None]:
+    """Return the requester and approver ARNs from the Identify state or, if available, from CloudTrail."""
+    identity = state_input.get("identity")
+    if isinstance(identity, dict):
+        return {"requester": identity.get("requester"), "approver": identity.get("approver")}
+
+    executions = {
+        "requester": info.input.get("request", info.arn),
+        "approver": _get_received_decision(state_input).get("execution"),
+    }
+    identities: dict[str, str | None] = {}
+    for name, execution in executions.items():
+        identities[name] = None
+        if not execution:
+            continue
+        try:
+            source = environment.verifier.require_execution(
+                str(execution), environment.revert_arn, environment.decide_arn
+            )
+            identities[name] = parse_identity(
+                look_up_execution_caller(environment.clients, source.arn, source.started_at)
+            ).arn
+        except (UnverifiedInvocationError, IdentityUnknown, ServiceUnavailableError) as error:
+            logger.warning("Failed to identify the %s: %s", name, error)
+    return identities
+
+
+def _get_received_decision(state_input: dict[str, Any]) -> dict[str, Any]:
+    """Return what the recorder sent with the task token, or {} if the run received no decision."""
+    decision = state_input.get("decision")
+    if isinstance(decision, dict):
+        return decision
+    return {}
+
+
+def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
+    """Return the input's plan id and run number only if they match the execution name."""
+    plan_id = info.input.get("planId")
+    number = info.input.get("number")
+    if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
+        return {"planId": plan_id, "number": number}
+    return {"planId": None, "number": None}
+
+
+def publish_progress(environment: GateEnvironment, notification: Alert) -> None:
+    """Publish a delay or an outcome. Nothing else may reach the outcomes topic."""
+    publish_notification(environment.clients, environment.approvals_topic_arn, notification)
+    try:
+        if topic := environment.outcomes_topic_arn:
+            publish_notification(environment.clients, topic, notification)
+    except PublishError:
+        # An error would fail an execution whose revert succeeded.
+        logger.exception("Failed to publish to the outcomes topic")
