@@ -12,7 +12,8 @@ def render_waiting_text(payload: dict[str, Any]) -> str:
     """Render a lock-wait notification's JSON payload as plain text."""
     return "\n".join(
         (
-            f"The approved revert of stack {parse_stack_fields(payload).description} is waiting: {payload['reason']}",
+            f"The approved revert of stack {parse_stack_fields(payload).description} is waiting: "
+            f"{payload['reason']}",
             "",
             "It resumes automatically if the lock is released within an hour, and fails otherwise. "
             "No action is needed.",

@@ -141,7 +141,8 @@ def render_accept_plan(plan: AcceptPlan) -> Iterator[StyledLine]:
             yield StyledLine(f"        {severity.level}: {escape_controls(severity.reason)}", "warn")
         for change, reason in acceptance.refused:
             yield StyledLine(
-                f"      ! {escape_controls(format_path(change.path))}: NOT accepted — {escape_controls(reason)}",
+                f"      ! {escape_controls(format_path(change.path))}: NOT accepted — "
+                f"{escape_controls(reason)}",
                 "warn",
             )
     for finding in plan.deleted:
