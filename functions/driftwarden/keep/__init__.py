@@ -4,5 +4,5 @@
 one file, so a patch must be correct for all of them. An edit that cannot be written safely gets a `Refusal`.
 
 Start at `report.py`, which has the entry points, and then read `patch.py`. The `predeploy` package also uses
-`adoption.py`, `advice.py`, `changes.py` and `declarations.py`.
+the modules that compare declarations and give advice.
 """

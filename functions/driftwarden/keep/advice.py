@@ -18,8 +18,8 @@ from driftwarden.core.model import ABSENT, SourceKind, StackState
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
 from driftwarden.keep.construct_placeholders import insert_construct_paths
 from driftwarden.keep.declared_values import find_unset_block, to_declared_value
+from driftwarden.keep.merge import ValueMerger
 from driftwarden.keep.pairing import wrap_in_list
-from driftwarden.keep.values import ValuePlanner
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH
@@ -47,8 +47,8 @@ def advise(
 
     old = try_parse_json(finding.expected)
     if isinstance(old, Mapping | list) and value is not ABSENT:
-        planner = ValuePlanner(result.record, result.live or {}, scanner.context)
-        new = planner.merge(get_property(finding.resource_type, finding.path), old, value)
+        merger = ValueMerger(result.record, result.live or {}, scanner.context)
+        new = merger.merge(get_property(finding.resource_type, finding.path), old, value)
         parts = {"add": _subtract(new, old), "remove": _subtract(old, new)}
         if changes := {key: part for key, part in parts.items() if part is not ABSENT}:
             advice = f"change {format_path(finding.path)}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.compare.elements import get_property
 from driftwarden.core.model import Path, ResourceState, SourceKind
@@ -34,6 +34,7 @@ class ResourceChange:
 
     Attributes:
         record: The resource as the new template declares it. None if it leaves the stack.
+        evaluated_properties: The properties of `record` before their secrets were masked.
         paths: Where the properties change, with list indexes.
         undetermined: Why it is unknown whether a path changes, or whether the `WHOLE_RESOURCE` remains.
         cause: What updates the resource if no property changes, such as `the stack's tags`.
@@ -42,6 +43,7 @@ class ResourceChange:
 
     action: Action
     record: ResourceState | None = field(default=None, repr=False)
+    evaluated_properties: Any = field(default=None, repr=False)
     paths: tuple[Path, ...] = field(default=(), repr=False)
     undetermined: Mapping[Path, str] = field(default_factory=dict, repr=False)
     cause: str = ""

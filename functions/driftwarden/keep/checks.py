@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.elements import get_property
+from driftwarden.compare.elements import get_element, get_property
 from driftwarden.compare.template_validation import list_template_violations
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.formatting.names import join_names
@@ -17,11 +17,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, SourceKind
 from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
 from driftwarden.keep.changes import allows_replacement, requires_replacement
+from driftwarden.keep.declarations import DeclarationComparer
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.eligibility import (
-    Candidate,
-    build_replacement_refusal,
-)
+from driftwarden.keep.eligibility import Candidate, build_replacement_refusal
 from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import Edit
@@ -73,6 +71,17 @@ def check_directly_declared(record: ResourceState, item: Candidate) -> None:
             )
 
 
+def check_no_undeployed_change(draft: Draft, deployed: ResourceState, path: Path) -> None:
+    """Refuse to overwrite a change that the user has made in the file, but not deployed."""
+    in_file = draft.resolve(deployed)
+    old = normalize(get_element(deployed.resource_type, deployed.properties, path))
+    new = normalize(get_element(deployed.resource_type, in_file.properties, path))
+
+    comparer = DeclarationComparer(compares_text=True, has_lossy_text=True, original_texts=new)
+    if comparer.certainly_differ(old, new):
+        raise Refusal(f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand")
+
+
 def check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
     """Refuse if a YAML anchor also changes what only other stacks read, such as another mapping entry."""
     edited = []
@@ -89,9 +98,9 @@ def check_anchors(before: Draft, after: Draft, edits: Sequence[Edit]) -> None:
         raise build_sharing_refusal(shared)
 
 
-def check_update(record: ResourceState, target: Properties, source: SourceKind) -> list[str]:
+def check_update(record: ResourceState, planned: Properties, source: SourceKind) -> list[str]:
     """Refuse a replacement, and return the warnings about the update."""
-    paths = _list_changed_leaves(normalize(record.properties), normalize(target))
+    paths = _list_changed_leaves(normalize(record.properties), normalize(planned))
     if requires_replacement(record.resource_type, paths, source):
         raise build_replacement_refusal()
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.core.model import ABSENT, Path
@@ -19,6 +19,13 @@ from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.keep.next_values import NEW_VALUE
 from driftwarden.secrets import MASK
 from driftwarden.state.template.functions import to_text
+
+
+class PossibleChange(NamedTuple):
+    """A path, with list indexes, at which two declarations may differ."""
+
+    path: Path
+    is_certain: bool
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,8 +44,12 @@ class DeclarationComparer:
     has_lossy_text: bool
     original_texts: Any = field(default_factory=dict)
 
-    def iter_changes(self, old: Any, new: Any, path: Path = ()) -> Iterator[tuple[Path, bool]]:
-        """Yield each path that may differ, with whether it certainly does. Paths include list indexes."""
+    def certainly_differ(self, old: Any, new: Any) -> bool:
+        """Return whether at least one change is certain."""
+        return any(change.is_certain for change in self.iter_changes(old, new))
+
+    def iter_changes(self, old: Any, new: Any, path: Path = ()) -> Iterator[PossibleChange]:
+        """Yield each path that may differ."""
         if isinstance(old, Mapping) and isinstance(new, Mapping):
             if self.has_lossy_text:
                 restored_keys = restore_text(list(old), list(new))
@@ -48,15 +59,16 @@ class DeclarationComparer:
         elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
             for index, old_element in enumerate(old):
                 yield from self.iter_changes(old_element, new[index], (*path, index))
-        elif _is_hidden(old) or _is_hidden(new):
+        elif _is_masked_or_unknown(old) or _is_masked_or_unknown(new):
             is_certain = old is ABSENT or new is ABSENT or NEW_VALUE in str(new)
-            yield path, is_certain
+            yield PossibleChange(path, is_certain)
         elif not self._is_equal(old, new):
             differs_only_in_lost_characters = self.has_lossy_text and restore_text(old, new) == new
             if not differs_only_in_lost_characters:
-                yield path, True
+                yield PossibleChange(path, is_certain=True)
             elif restore_text(old, self.original_texts) != new:
-                yield path, False  # Nothing confirms that each `?` stood for the character that `new` has.
+                # Nothing confirms that each `?` stood for the character that `new` has.
+                yield PossibleChange(path, is_certain=False)
 
     def _is_equal(self, old: Any, new: Any) -> bool:
         if self.compares_text and all(isinstance(value, str | int | float) for value in (old, new)):
@@ -64,5 +76,5 @@ class DeclarationComparer:
         return old == new or all(value is None or value is ABSENT for value in (old, new))
 
 
-def _is_hidden(value: Any) -> bool:
+def _is_masked_or_unknown(value: Any) -> bool:
     return isinstance(value, str) and (value == MASK or UNKNOWN_PREFIX in value)

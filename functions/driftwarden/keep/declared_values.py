@@ -1,12 +1,4 @@
-"""Convert a value that AWS returns into one that a template may declare.
-
-A "stand-in" is what AWS returns for a setting that is not set.
-
-`prop` is a property path with its schema (`shape`) and these flags:
-    free: It is inside a free-form map or a document, whose keys the schema does not list.
-    closed: It is inside a document to which AWS adds no keys.
-    is_unknown: Neither the schema nor the type's declaration has this field.
-"""
+"""Convert a value that AWS returns into one that a template may declare."""
 
 from __future__ import annotations
 
@@ -21,11 +13,11 @@ from driftwarden.core.property_paths import get_value
 
 
 def to_declared_value(prop: PropertyContext, live: Any) -> Any:
-    """Return a live value without read-only fields and stand-ins for "not set", or ABSENT if it is one.
+    """Return a live value without its read-only and unset fields, or ABSENT if it is unset itself.
 
     For example, a log group without retention is read as `RetentionInDays: 0`, which no template may declare.
     """
-    if live is None or prop.read_only or _is_stand_in(prop, live):
+    if live is None or prop.read_only or _means_unset(prop, live):
         return ABSENT
     takes_only_text = prop.shape.json_types == ("string",) and not prop.shape.has_type_variants
     if isinstance(live, Mapping) and takes_only_text:
@@ -68,7 +60,7 @@ def to_declared_element(parent: PropertyContext, live: Any) -> Any:
     return live
 
 
-def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
+def _means_unset(prop: PropertyContext, live: Any) -> bool:
     """Return whether a value is the one that clears an optional property, which has no other default."""
     if prop.shape.required or live is ABSENT or live is True:  # A flag that a template omits is usually off.
         return False
@@ -78,9 +70,9 @@ def _is_stand_in(prop: PropertyContext, live: Any) -> bool:
 
 
 def find_unset_block(resource_type: str, live: Any, path: Path) -> Path:
-    """Return the path of the block around `path` that AWS returns as a stand-in, or else `path`."""
+    """Return the path of the block around `path` whose live value means "not set", or else `path`."""
     for block in list_parents(path):
-        if _is_stand_in(get_property(resource_type, block), get_value(live, block)):
+        if _means_unset(get_property(resource_type, block), get_value(live, block)):
             return block
     return path
 

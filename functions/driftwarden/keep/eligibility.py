@@ -13,6 +13,7 @@ from typing import Final
 from driftwarden.compare.elements import get_property, has_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import ABSENT, Path, SeverityLevel, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
@@ -45,6 +46,10 @@ class Candidate:
     finding: Finding
     is_selected: bool
     is_named: bool
+
+    def has_same_resource(self, other: Candidate) -> bool:
+        """Return whether both findings belong to one resource."""
+        return self.result is other.result
 
     @property
     def template_path(self) -> Path:
@@ -147,3 +152,9 @@ def build_replacement_refusal() -> Refusal:
     """Return the refusal of a create-only property."""
     step = "Retain the resource, remove it from the stack, and import it with the new value"
     return Refusal("Changing this property in the template would replace the resource", step)
+
+
+def build_dependency_refusal(other: Candidate) -> Refusal:
+    """Return the refusal of a finding that cannot be kept without `other`."""
+    reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
+    return Refusal(reason, "Keep or revert that finding first, or select an independent one with --only")

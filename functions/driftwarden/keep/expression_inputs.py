@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.state.template.evaluator import list_variables
+
+LOOKUP_FUNCTIONS: Final = ("Fn::ImportValue", "Fn::GetStackOutput", "Fn::FindInMap", "Fn::If")
+
+
+def list_lookup_calls(expression: Any) -> list[dict[str, Any]]:
+    """Return each call of one of `LOOKUP_FUNCTIONS` in an expression."""
+    return [{key: argument} for key, argument in iter_fields(expression) if key in LOOKUP_FUNCTIONS]
 
 
 def list_inputs(expression: Any) -> list[str]:
@@ -16,7 +23,7 @@ def list_inputs(expression: Any) -> list[str]:
             names.append(".".join(iter_strings(argument)))
         elif key == "Fn::Sub":
             names += _list_sub_inputs(argument)
-        elif key in ("Fn::If", "Fn::FindInMap", "Fn::ImportValue", "Fn::GetStackOutput", "Fn::GetAZs"):
+        elif key in (*LOOKUP_FUNCTIONS, "Fn::GetAZs"):
             names.append(key)
     return list(dict.fromkeys(names))
 

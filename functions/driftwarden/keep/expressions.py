@@ -6,16 +6,13 @@ Suppose that `DelaySeconds` must change from 1 to 9. What is edited depends on i
     !Ref Delay                          nothing in the file, but the deploy must pass `Delay=9`
     !If [IsProd, 1, 0]                  the branch that this stack takes
     !FindInMap [Stages, prod, Delay]    that entry of `Mappings`
-
-Throughout this module, `expression` is what the file has at `path`, `old` is its resolved value, and `new` is
-the value that it must resolve to.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
@@ -24,7 +21,8 @@ from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.expression_inputs import list_inputs
-from driftwarden.keep.pairing import normalize, pair_elements
+from driftwarden.keep.list_plan import Element, order_list_edits, plan_list_change
+from driftwarden.keep.pairing import normalize
 from driftwarden.keep.parameters import check_credential_name, format_parameter_value
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.text import Edit, TemplateText
@@ -37,24 +35,12 @@ _TRUE_BRANCH: Final = 1
 _FALSE_BRANCH: Final = 2
 
 
-class _ListEdit(NamedTuple):
-    """An insertion or a removal at a position in the file's list.
-
-    At one position, the highest `rank` is applied first. That is the removal, which would otherwise hit an
-    inserted element. The insertions follow from last to first, because each goes before the previous one.
-    """
-
-    position: int
-    rank: int
-    edit: Edit
-
-
 class ExpressionEditor:
     """Collects the edits of one file. The methods raise Refusal.
 
     Args:
         draft: The file.
-        build: Converts a new value and the expression that it replaces to the expression that is written.
+        build_expression: Returns what to write, given a new value and the expression that it replaces.
 
     Attributes:
         edits: In the order in which they must be applied.
@@ -62,9 +48,9 @@ class ExpressionEditor:
         notes: What the user should know about the edits.
     """
 
-    def __init__(self, draft: Draft, build: Callable[[Any, Any], Any] = lambda value, _: value) -> None:
+    def __init__(self, draft: Draft, build_expression: Callable[[Any, Any], Any]) -> None:
         self._draft = draft
-        self._build = build
+        self._build_expression = build_expression
         self.edits: list[Edit] = []
         self.parameters: dict[str, str] = {}
         self.notes: list[str] = []
@@ -83,13 +69,16 @@ class ExpressionEditor:
         """
         if old == new:
             return
+
+        is_removed = new is ABSENT or (new == [] and isinstance(expression, list))
+        becomes_list = isinstance(new, list) and (isinstance(old, Mapping) or old in new)
         match expression:
             case {"Fn::If": [str(condition), _, _]}:
                 self._change_branch(path, expression["Fn::If"], condition, old, new)
-            case _ if new is ABSENT or (new == [] and isinstance(expression, list)):
+            case _ if is_removed:
                 self._remove(path, expression, old, new)
-            case _ if isinstance(new, list) and (isinstance(old, Mapping) or old in new):
-                self._wrap(path, expression, old, new)
+            case _ if becomes_list:
+                self._convert_to_list(path, expression, old, new)
             case _ if is_function(expression) and old is not ABSENT:
                 self._change_function(path, expression, old, new)
             case Mapping() if isinstance(old, Mapping) and isinstance(new, Mapping):
@@ -107,7 +96,7 @@ class ExpressionEditor:
         added_values = [new[key] for key in new if key not in old]
         for text in iter_strings(added_values):
             if is_opaque(text):
-                self._build(text, removed_expressions)  # Refuses the id if a reference is lost.
+                self._build_expression(text, removed_expressions)  # Refuses the id if a reference is lost.
 
         for key in {**new, **old}:  # Additions come first, so that the map is never empty.
             step = (key,)
@@ -122,7 +111,7 @@ class ExpressionEditor:
         else:
             self.change(path, expression, old, {})
 
-    def _wrap(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
+    def _convert_to_list(self, path: Path, expression: Any, old: Any, new: list[Any]) -> None:
         """Turn a single value, such as a policy's only statement, into a list."""
         if isinstance(old, Mapping):
             self.edits.append(Edit(path, [expression], "wrap"))
@@ -155,10 +144,10 @@ class ExpressionEditor:
             written = self._to_expression(new, expression)
         self.edits.append(Edit(path, written))
 
-    def _to_expression(self, value: Any, replaced: Any = None) -> Any:
+    def _to_expression(self, value: Any, old_expression: Any = None) -> Any:
         if is_hidden(value):
             raise Refusal("The new value would contain a secret, a dynamic reference or an unknown value")
-        return self._build(value, replaced)
+        return self._build_expression(value, old_expression)
 
     def _change_branch(self, path: Path, arguments: list[Any], condition: str, old: Any, new: Any) -> None:
         is_true = self._draft.evaluator.evaluate_condition(condition)
@@ -195,7 +184,7 @@ class ExpressionEditor:
             raise Refusal("The value comes from a mapping entry that cannot be determined")
         check_credential_name(path[-1], new)
 
-        literal_editor = ExpressionEditor(self._draft)  # A mapping cannot contain references.
+        literal_editor = ExpressionEditor(self._draft, _build_literal)  # Mappings allow no references.
         literal_editor.change(path, entry, old, new)
         self.edits.extend(literal_editor.edits)
 
@@ -219,7 +208,7 @@ class ExpressionEditor:
     def _is_resource_id(self, value: Any) -> bool:
         """Return whether the whole value would be written as a reference to a resource of this stack."""
         try:
-            written = self._build(value, None)
+            written = self._build_expression(value, None)
         except Refusal:
             return False
         if _is_call(written, "Fn::Sub"):
@@ -234,61 +223,42 @@ class ExpressionEditor:
             self.notes.append(f"Check that the template's Rules allow the new value of the parameter {name}.")
 
     def _change_list(self, path: Path, expressions: list[Any], old: list[Any], new: list[Any]) -> None:
-        """Change, insert and remove single elements, so that the others keep their text.
+        """Change, insert and remove single elements, so that the others keep their text."""
+        elements = self._list_elements(expressions, old)
+        plan = plan_list_change(elements, new, end_position=len(expressions))
+        for element, new_value in plan.kept:
+            self.change((*path, element.position), element.expression, element.value, new_value)
 
-        An "index" counts in `old` or `new`, and a "position" in the file's `expressions`. For example,
-        `[!Ref AWS::NoValue, a, b]` resolves to `[a, b]`, so `a` has index 0 and position 1. To get `[b, a]`,
-        `a` is kept, `b` is removed from position 2, and its expression is inserted at position 1.
-        """
-        positions = self._list_active_positions(expressions)
-        if len(positions) != len(old):
-            raise Refusal("It is unknown which elements of the list the file declares")
-
-        # 1. Pair each old element with its new version. Keep those that stay in order, and edit them.
-        paired_expressions: dict[int, Any] = {}  # By new index.
-        kept_positions: dict[int, int] = {}  # By new index.
-        for old_index, new_index in pair_elements(old, new).items():
-            position = positions[old_index]
-            paired_expressions[new_index] = expressions[position]
-            follows_kept_elements = new_index > max(kept_positions, default=-1)
-            if follows_kept_elements:
-                kept_positions[new_index] = position
-                self.change((*path, position), expressions[position], old[old_index], new[new_index])
-
-        # 2. Insert the elements that are new or have moved.
-        list_edits = []
-        for new_index, value in enumerate(new):
-            if new_index in kept_positions:
-                continue
+        insertions = []
+        for position, value, old_expression in plan.inserted:
             if value in old:  # The file has an expression for this value, so reuse it.
-                old_position = positions[old.index(value)]
-                written = expressions[old_position]
+                written = elements[old.index(value)].expression
             else:
-                written = self._to_expression(value, paired_expressions.get(new_index))
-            position = _find_insert_position(new_index, kept_positions, end=len(expressions))
-            insertion = Edit((*path, position), written, "insert")
-            list_edits.append(_ListEdit(position, rank=new_index, edit=insertion))
+                written = self._to_expression(value, old_expression)
+            insertions.append(Edit((*path, position), written, "insert"))
 
-        # 3. Remove the elements that are gone or have moved. An `Fn::If` loses only this stack's branch.
-        highest_rank = len(new)
-        for position in set(positions) - set(kept_positions.values()):
-            if _is_call(expressions[position], "Fn::If"):
-                old_index = positions.index(position)
-                self.change((*path, position), expressions[position], old[old_index], ABSENT)
+        removals = []
+        for element in plan.removed:
+            if _is_call(element.expression, "Fn::If"):  # It loses only this stack's branch.
+                self.change((*path, element.position), element.expression, element.value, ABSENT)
             else:
-                removal = Edit((*path, position), ABSENT)
-                list_edits.append(_ListEdit(position, rank=highest_rank, edit=removal))
+                removals.append(Edit((*path, element.position), ABSENT))
+        self.edits.extend(order_list_edits(removals, insertions))
 
-        self.edits.extend(_order_list_edits(list_edits))
-
-    def _list_active_positions(self, expressions: list[Any]) -> list[int]:
-        """Return the positions of the elements that do not resolve to `AWS::NoValue`."""
+    def _list_elements(self, expressions: list[Any], values: list[Any]) -> list[Element]:
+        """Match a list's resolved values with its expressions, skipping those that give `AWS::NoValue`."""
         evaluate = self._draft.evaluator.evaluate
-        return [position for position, item in enumerate(expressions) if evaluate(item) is not ABSENT]
+        positions = [position for position, item in enumerate(expressions) if evaluate(item) is not ABSENT]
+        if len(positions) != len(values):
+            raise Refusal("It is unknown which elements of the list the file declares")
+        return [
+            Element(position, expressions[position], value)
+            for position, value in zip(positions, values, strict=True)
+        ]
 
     def _change_document(self, text: str, new: Any) -> str:
         """Edit the JSON inside a string, so that its layout stays."""
-        editor = ExpressionEditor(self._draft)
+        editor = ExpressionEditor(self._draft, _build_literal)
         document = try_parse_json(text)
         editor.change((), document, document, new)
         is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
@@ -297,16 +267,8 @@ class ExpressionEditor:
         return json.dumps(new)
 
 
-def _find_insert_position(new_index: int, kept_positions: Mapping[int, int], end: int) -> int:
-    """Return the position of the first kept element that must follow the new one, or else `end`."""
-    following = [position for index, position in kept_positions.items() if index > new_index]
-    return min(following, default=end)
-
-
-def _order_list_edits(list_edits: list[_ListEdit]) -> list[Edit]:
-    """Return the edits from the end of the list to its start, so that none shifts the next one's position."""
-    ordered = sorted(list_edits, key=lambda item: (item.position, item.rank), reverse=True)
-    return [item.edit for item in ordered]
+def _build_literal(value: Any, _old_expression: Any) -> Any:
+    return value
 
 
 def _is_call(expression: Any, function: str) -> bool:

@@ -1,17 +1,7 @@
-"""Find the names and ids that belong to one stack, and check that a patch passes none to another stack.
+"""An identifier: a text that differs between the stacks of one file, with the expression that gives it.
 
-An identifier is a text that differs between the stacks of one file, such as the account id, a parameter's
-value or a queue's ARN. If a patch wrote the ARN of the production queue as a literal, the test stack would
-use that queue too. `references.py` therefore writes `!GetAtt Queue.Arn`.
-
-To find the literals that remain, the file is resolved for an imaginary "second stack", which has other
-inputs (`second_stack.py`). No identifier of this stack may newly appear there.
-
-Terms:
-    lookup: An expression in the file that a new value can reuse, such as a call of `Fn::FindInMap`.
-    opaque: A text with a part that is neither a word nor a number, as a generated id has.
-    hidden: A value that is secret or unknown.
-    setting: A value that names nothing, such as `30` or `true`.
+Examples are the account id, a parameter's value and a queue's ARN. If a patch wrote the ARN of the production
+queue as a literal, the test stack would use that queue too. So it writes `!GetAtt Queue.Arn`.
 """
 
 from __future__ import annotations
@@ -41,6 +31,13 @@ AWS_TERMS: Final = re.compile(f"{_IAM_ACTION}|{_SERVICE_PRINCIPAL}|{_ARN_PREFIX}
 _LETTER_OR_DIGIT: Final = r"[^\W_]"
 
 
+UNKNOWN_CONDITION: Final = "(unknown)"
+"""Marks an expression that may fail in another stack, and so must not be reused.
+
+A resource may reuse a conditional expression only if it has the same condition, and no resource has this one.
+"""
+
+
 class Origin(IntEnum):
     """Where a value comes from. If two origins have the same value, the one listed first is written."""
 
@@ -49,7 +46,7 @@ class Origin(IntEnum):
     RESOURCE = auto()
     """The `Ref` of a resource."""
     INPUT = auto()
-    """The stack's name, a parameter, or a lookup that the file already has."""
+    """The stack's name, a parameter, or an import or mapping entry that the file already reads."""
     ATTRIBUTE = auto()
     """An attribute of a resource, or an export."""
 
@@ -62,7 +59,7 @@ class Identifier:
         is_distinctive: Whether a text that contains it is probably built from it.
         condition: The condition without which the expression may fail, as an import can.
         has_declared_name: Whether it contains a resource name that the file sets, not a generated one.
-        second_value: For an input, its value in the second stack.
+        value_in_other_stack: For an input, its value in a stack with another name and parameters.
     """
 
     text: str
@@ -71,7 +68,7 @@ class Identifier:
     is_distinctive: bool = True
     condition: str | None = None
     has_declared_name: bool = False
-    second_value: str = ""
+    value_in_other_stack: str = ""
 
     @property
     def pattern(self) -> str:

@@ -29,7 +29,6 @@ class Node:
         style: A scalar's quotation mark, or the `|` or `>` of a block scalar. Otherwise empty.
         is_flow: Whether it is a map or a list in brackets.
         alias_of: For the alias `*name`, the node with the anchor `&name`.
-        member_start: Where its key or its dash is.
         members: The values of a map by key, or the elements of a list by index.
     """
 
@@ -38,7 +37,7 @@ class Node:
     style: str = ""
     is_flow: bool = False
     alias_of: Node | None = None
-    member_start: int = 0
+    key_or_dash_start: int = 0
     members: dict[str | int, Node] = field(default_factory=dict)
 
     @property
@@ -59,7 +58,7 @@ class NodeTree:
 
     Attributes:
         scalars: All scalars, including keys.
-        open_ends: The end of each block scalar whose value would change if a line were inserted after it.
+        unsafe_insert_positions: The end of each block scalar whose value a following line would change.
 
     Raises:
         Refusal: The text has unsupported syntax, such as a key that is not a scalar.
@@ -67,7 +66,7 @@ class NodeTree:
 
     def __init__(self, text: str, *, is_json: bool) -> None:
         self.scalars: list[Node] = []
-        self.open_ends: set[int] = set()
+        self.unsafe_insert_positions: set[int] = set()
         self._text = text
         self._anchors: dict[str, Node] = {}
 
@@ -124,7 +123,7 @@ class NodeTree:
             if "-" not in header:  # `|-` drops the last line break, and `|` keeps it.
                 value_after_insertion += "\n"
             if event.value != value_after_insertion:
-                self.open_ends.add(node.end)
+                self.unsafe_insert_positions.add(node.end)
         return node
 
     def _read_collection(self, first: Any) -> Node:
@@ -147,16 +146,16 @@ class NodeTree:
         key_node = self._read_node(key_event)
         key = key_event.value.replace(QUESTION_MARK, "?")
         value = self._read_node(next(self._events))
-        value.member_start = key_node.start
+        value.key_or_dash_start = key_node.start
         parent.members[key] = value
         parent.end = value.end
 
     def _add_element(self, parent: Node, event: Any) -> None:
         element = self._read_node(event)
         if parent.is_flow:
-            element.member_start = element.start
+            element.key_or_dash_start = element.start
         else:
-            element.member_start = _skip(_BEFORE_DASH, self._text, parent.end)
+            element.key_or_dash_start = _skip(_BEFORE_DASH, self._text, parent.end)
         parent.members[len(parent.members)] = element
         parent.end = element.end
 

@@ -1,41 +1,32 @@
-"""Write a new value with references, and refuse one that would replace a reference with a literal.
+"""Write a live value with references in place of the names and ids of this stack.
 
 AWS returns literals, which are right for only one stack of the file. For example, the live value
-`arn:aws:s3:::shop-files-1a2b3c/*` is written as `!Sub "${Files.Arn}/*"`. `identifiers.py` finds such parts.
-
-Throughout this module, `replaced` is the expression that the file has now, or None for a new property.
-
-Terms:
-    identifier: A text that is specific to this stack, with the expression that gives it.
-    distinctive: Unlikely to be in a value by chance, unlike `prod`.
-    lookup: A call of a function in `_LOOKUPS`.
-    source: A resource or lookup that an expression reads. Its "kind" is the resource's type or the function.
+`arn:aws:s3:::shop-files-1a2b3c/*` is written as `!Sub "${Files.Arn}/*"`.
 """
 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.property_paths import iter_fields, iter_strings, map_leaves
+from driftwarden.core.property_paths import iter_strings, map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.draft import Draft
-from driftwarden.keep.expression_inputs import list_inputs
+from driftwarden.keep.expression_inputs import list_inputs, list_lookup_calls
 from driftwarden.keep.identifiers import AWS_TERMS, Identifier, Origin
+from driftwarden.keep.lost_references import check_keeps_references
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.stack_identifiers import StackIdentifiers
 from driftwarden.secrets.entropy import is_opaque
-from driftwarden.state.template.evaluator import is_function, list_variables
+from driftwarden.state.template.evaluator import list_variables
 
-_LOOKUPS: Final = ("Fn::ImportValue", "Fn::GetStackOutput", "Fn::FindInMap", "Fn::If")
 _GENERATED_NAME: Final = re.compile(r"\$\{AWS::StackName\}[\w-]*-(\w{12,13})\b")
 """CloudFormation names a resource `STACK-LOGICAL_ID-` with 12 or 13 random characters."""
-_REVISIONS: Final = ("::Deployment", "::Version")
-"""The types whose resources are a snapshot of another one, such as an API or a function."""
+_NO_SAFE_EXPRESSION: Final = None
+"""Leaves the text of an identifier as a literal, which `check_other_stacks` then refuses."""
 
 
 class ReferenceBuilder:
@@ -52,39 +43,24 @@ class ReferenceBuilder:
         hashed = {name for name in generated if not name.endswith("Role")}
         self._unusable_resources = hashed | _list_dependents(draft, logical_id)
 
-    def build(self, value: Any, replaced: Any = None) -> Any:
-        """Return an expression for a JSON value. Raises Refusal if it loses a reference of `replaced`."""
+    def build(self, value: Any, old_expression: Any = None) -> Any:
+        """Return an expression for a JSON value. Raises Refusal if it loses a reference of the old one."""
 
         def build_leaf(leaf: Any) -> Any:
             if isinstance(leaf, str):
-                return self._build_text(leaf, replaced)
+                return self._build_text(leaf, old_expression)
             return leaf
 
         written = map_leaves(value, build_leaf)
-        self.check(written, replaced)
+        check_keeps_references(self._draft.template, old_expression, written)
         return written
 
-    def check(self, written: Any, replaced: Any) -> None:
-        """Raise Refusal if the expression `written` has a literal for a reference of `replaced`."""
-        is_plain_reference = is_function(written) and "Fn::Sub" not in written
-        if is_plain_reference:
-            return
-
-        # Each source needs a successor of its kind. `${OldBucket}/*` may become `${NewBucket}/*`, but
-        # `!Ref Task` may not become `${Cluster}:7`, which is a fixed revision of the task definition.
-        before = self._list_sources(replaced)
-        after = self._list_sources(written)
-        lost_kinds = Counter(before.values()) - Counter(after.values())
-        if lost_kinds:
-            lost_source = next(source for source in before if source not in after)
-            raise self._build_refusal(lost_source, before[lost_source])
-
-    def _build_text(self, text: str, replaced: Any) -> Any:
+    def _build_text(self, text: str, old_expression: Any) -> Any:
         """Return a reference for an identifier, an `Fn::Sub` for a text that has some, or else the text."""
-        identifiers = self._choose_identifiers(text, replaced)
-        for identifier in self._iter_replaced_identifiers(replaced):
+        identifiers = self._choose_identifiers(text, old_expression)
+        for identifier in self._iter_old_identifiers(old_expression):
             identifiers[identifier.text] = identifier
-        if text in identifiers and identifiers[text].expression:
+        if text in identifiers and identifiers[text].expression is not _NO_SAFE_EXPRESSION:
             return identifiers[text].expression
 
         escaped = text.replace("${", "${!")
@@ -102,12 +78,10 @@ class ReferenceBuilder:
             return {"Fn::Sub": [substituted, variables]}
         return {"Fn::Sub": substituted}
 
-    def _choose_identifiers(self, text: str, replaced: Any) -> dict[str, Identifier]:
+    def _choose_identifiers(self, text: str, old_expression: Any) -> dict[str, Identifier]:
         """Return the identifier to write for each part of a text.
 
         Of several with the same text, the first `Origin` wins: a `Ref` before a parameter, for example.
-        A part with no usable expression, or with several that mean different things, gets an identifier
-        whose `expression` is None. It stays a literal, which `check_second_stack` then refuses.
         """
         chosen = {}
         found = [item for item in self._identifiers.find(text) if item.is_distinctive]
@@ -115,21 +89,21 @@ class ReferenceBuilder:
             usable = [item for item in candidates if self._is_usable(item)]
             best = min(usable, key=lambda item: item.origin, default=candidates[0])
             # What the file hard-codes, such as the region of a certificate, is the same in every stack.
-            if best.origin in (Origin.LOCATION, Origin.INPUT) and best.is_in(iter_strings(replaced)):
+            if best.origin in (Origin.LOCATION, Origin.INPUT) and best.is_in(iter_strings(old_expression)):
                 continue
 
             # Two parameters can be equal here and differ in another stack. Then neither is safe to write.
-            meanings = {item.second_value for item in usable if item.origin is best.origin}
+            meanings = {item.value_in_other_stack for item in usable if item.origin is best.origin}
             if len(meanings) == 1:
                 chosen[part] = best
             elif not best.has_declared_name:  # The parts of a declared name can be substituted instead.
-                chosen[part] = replace(best, expression=None)
+                chosen[part] = replace(best, expression=_NO_SAFE_EXPRESSION)
         return chosen
 
-    def _iter_replaced_identifiers(self, replaced: Any) -> Iterator[Identifier]:
-        """Yield what the replaced expression refers to. It need not be distinctive to be used again."""
-        expressions = _list_lookups(replaced)
-        for name in list_inputs(replaced):
+    def _iter_old_identifiers(self, old_expression: Any) -> Iterator[Identifier]:
+        """Yield what the old expression refers to. Even a short value, such as `prod`, is used again."""
+        expressions = list_lookup_calls(old_expression)
+        for name in list_inputs(old_expression):
             if "." in name:
                 expressions.append({"Fn::GetAtt": name.split(".", 1)})
             elif name != "AWS::Partition":
@@ -146,28 +120,6 @@ class ReferenceBuilder:
             return False
         names = {name.partition(".")[0] for name in list_inputs(item.expression)}
         return names.isdisjoint(self._unusable_resources)
-
-    def _list_sources(self, expression: Any) -> dict[str, str]:
-        """Return the type of each resource that an expression refers to, and the function of each lookup."""
-        names = (name.partition(".")[0] for name in list_inputs(expression))
-        sources = {name: self._resources[name]["Type"] for name in names if name in self._resources}
-        return sources | {str(call): next(iter(call)) for call in _list_lookups(expression)}
-
-    def _build_refusal(self, source: str, kind: str) -> Refusal:
-        if kind in _LOOKUPS:
-            return Refusal(f"A literal would replace {kind}, in every stack of this file")
-        owners = [name for name in self._list_sources(self._resources[source]) if name in self._resources]
-        target = source
-        if owners and kind.endswith(_REVISIONS):
-            target = owners[0]
-        return Refusal(
-            f"A literal would replace the reference to {source}, so later changes of it would have no effect",
-            f"Make the change in {target} instead, and deploy that",
-        )
-
-
-def _list_lookups(expression: Any) -> list[dict[str, Any]]:
-    return [{key: argument} for key, argument in iter_fields(expression) if key in _LOOKUPS]
 
 
 def _list_dependents(draft: Draft, logical_id: str) -> set[str]:
@@ -196,7 +148,7 @@ def _insert_variables(text: str, identifiers: dict[str, Identifier]) -> tuple[st
 
     def substitute(part: re.Match[str]) -> str:
         identifier = identifiers.get(part[0])
-        if identifier is None or identifier.expression is None:
+        if identifier is None or identifier.expression is _NO_SAFE_EXPRESSION:
             return part[0]
         match identifier.expression:
             case {"Fn::Sub": str(inner_text)}:

@@ -2,7 +2,6 @@
 
 The terms are YAML's. Flow style has brackets, as in `[a, b]` and all JSON. Block style has a line for each
 member, which is an entry of a map or an element of a list. The short form of `{Ref: Queue}` is `!Ref Queue`.
-A margin is the whitespace that starts a line.
 """
 
 from __future__ import annotations
@@ -60,11 +59,11 @@ class Renderer:
             return _render_string(value, in_flow=in_flow, quote=quote)
         return json.dumps(value, ensure_ascii=False)
 
-    def render_flow_member(self, key: str | int | None, value: Any, margin: str | None = None) -> str:
-        """Return an entry of `{}`, or an element of `[]`. With a `margin`, JSON takes several lines."""
-        if self.is_json and margin is not None:
+    def render_flow_member(self, key: str | int | None, value: Any, indentation: str | None = None) -> str:
+        """Return an entry of `{}`, or an element of `[]`. With `indentation`, JSON takes several lines."""
+        if self.is_json and indentation is not None:
             text = json.dumps(value, ensure_ascii=False, indent=self._indent)
-            text = text.replace("\n", f"\n{margin}")
+            text = text.replace("\n", f"\n{indentation}")
         else:
             text = self.render_inline(value, in_flow=True)
 
@@ -72,28 +71,28 @@ class Renderer:
             return f"{self.render_inline(key, in_flow=True)}: {text}"
         return text
 
-    def render_block_member(self, key: str | int, value: Any, margin: str) -> str:
-        """Return `key: value`, or `- value` for an index. Lines after the first start with `margin`."""
+    def render_block_member(self, key: str | int, value: Any, indentation: str) -> str:
+        """Return `key: value`, or `- value` for an index. Lines after the first start with `indentation`."""
         if not isinstance(key, str):
             if self.is_inline(value):
                 return "- " + self.render_inline(value)
-            return "- " + self._render_block(value, margin + "  ")
+            return "- " + self._render_block(value, indentation + "  ")
 
         name = self.render_inline(key)
         if self.is_inline(value):
             return f"{name}: {self.render_inline(value)}"
         if isinstance(value, Mapping):
-            inner_margin = margin + self._indent
+            inner_indentation = indentation + self._indent
         else:
-            inner_margin = margin + self._list_indent
-        return f"{name}:\n{inner_margin}{self._render_block(value, inner_margin)}"
+            inner_indentation = indentation + self._list_indent
+        return f"{name}:\n{inner_indentation}{self._render_block(value, inner_indentation)}"
 
-    def _render_block(self, value: Any, margin: str) -> str:
+    def _render_block(self, value: Any, indentation: str) -> str:
         if isinstance(value, Mapping):
-            members = [self.render_block_member(key, item, margin) for key, item in value.items()]
+            members = [self.render_block_member(key, item, indentation) for key, item in value.items()]
         else:
-            members = [self.render_block_member(index, item, margin) for index, item in enumerate(value)]
-        return f"\n{margin}".join(members)
+            members = [self.render_block_member(index, item, indentation) for index, item in enumerate(value)]
+        return f"\n{indentation}".join(members)
 
     def _render_inline_map(self, value: Mapping[str, Any], *, in_flow: bool) -> str:
         if self._has_short_form and is_function(value):

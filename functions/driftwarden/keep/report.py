@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
+from driftwarden.compare.elements import get_element
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.redacted import NO_VALUE, Redacted
@@ -17,6 +18,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.keep.advice import advise
 from driftwarden.keep.draft import Draft
 from driftwarden.keep.eligibility import Candidate, check_candidate, check_stack
+from driftwarden.keep.grouping import keep_findings
 from driftwarden.keep.patch import Patcher
 from driftwarden.keep.refusal import Refusal
 from driftwarden.reports.display import format_location
@@ -102,33 +104,34 @@ def patch_template(
     """
     items = _list_candidates(scan, only)
     selected = [item for item in items if item.is_selected]
-    refused = _check_candidates(scan, items)
+    ineligible = _check_candidates(scan, items)
     try:
-        patcher = Patcher(Draft(text, {}, stack), scan.scanner, refused)
+        patcher = Patcher(Draft(text, {}, stack), scan.scanner)
     except Refusal as refusal:
         return KeepReport(results=[_build_result(scan, item, Status.REFUSED, refusal) for item in selected])
 
-    declared = _find_declared(patcher, items, refused)
+    declared, refused = _compare_with_file(patcher, items, ineligible)
     pending = [item for item in selected if item not in refused and item not in declared]
-    patcher.keep(pending)
-    kept = [item for item in pending if item not in refused]
+    outcome = keep_findings(patcher, pending, refused)
+    patch = outcome.patch
+    kept = [item for item in pending if item not in outcome.refused]
 
     results = []
     for item in selected:
         if item in declared:
             status = Status.DECLARED
-        elif item in refused:
+        elif item in outcome.refused:
             status = Status.REFUSED
-        elif patcher.needs_parameter(item):
+        elif _needs_parameter(scan, patch.draft, item):
             status = Status.PARAMETER
         else:
             status = Status.KEPT
-        results.append(_build_result(scan, item, status, refused.get(item)))
+        results.append(_build_result(scan, item, status, outcome.refused.get(item)))
 
-    notes = list(patcher.notes)
+    notes = list(patch.notes)
     patched_text = None
-    if patcher.draft.text != text:
-        patched_text = patcher.draft.text
+    if patch.draft.text != text:
+        patched_text = patch.draft.text
         notes.append("Other stacks that are deployed from this file change too.")
 
     updated = {item.finding.logical_id for item in kept}
@@ -140,19 +143,30 @@ def patch_template(
     return KeepReport(
         results=results,
         text=patched_text,
-        parameters=patcher.draft.parameters,
+        parameters=patch.draft.parameters,
         notes=[redactor.redact_text(note) for note in dict.fromkeys(notes)],
     )
 
 
-def _find_declared(
-    patcher: Patcher, items: Sequence[Candidate], refused: dict[Candidate, Refusal]
-) -> list[Candidate]:
-    """Return the findings whose live values the file already has, and take them out of `refused`.
+def _needs_parameter(scan: StackScanDetails, patched: Draft, item: Candidate) -> bool:
+    """Return whether a kept value depends on a new parameter value."""
+    if not patched.parameters:
+        return False
+    record = scan.scanner.state.records[item.finding.logical_id]
+    path = item.difference.path
 
-    A finding that this file cannot be patched for is added to `refused`.
-    """
+    without_parameters = Draft(patched.text, {}, patched.stack)
+    new = get_element(record.resource_type, patched.resolve(record).properties, path)
+    old = get_element(record.resource_type, without_parameters.resolve(record).properties, path)
+    return bool(new != old)
+
+
+def _compare_with_file(
+    patcher: Patcher, items: Sequence[Candidate], ineligible: Mapping[Candidate, Refusal]
+) -> tuple[list[Candidate], dict[Candidate, Refusal]]:
+    """Return the findings whose live values the file already has, and why others cannot be written."""
     declared = []
+    refused = dict(ineligible)
     for item in items:
         if item.is_outside_properties:
             continue
@@ -160,9 +174,11 @@ def _find_declared(
             if patcher.is_declared(item):
                 declared.append(item)
                 refused.pop(item, None)
+            else:
+                patcher.check_patchable(item)
         except Refusal as refusal:
             refused.setdefault(item, refusal)
-    return declared
+    return declared, refused
 
 
 def _list_candidates(scan: StackScanDetails, only: ResourceSelector) -> list[Candidate]:

@@ -6,14 +6,14 @@ A scan sees the generated resources, but the file has the SAM resources. For exa
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value
-from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
+from driftwarden.keep.pairing import normalize
 from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.sam_policies import convert_policies
 from driftwarden.keep.sam_transform import SAM_TYPE_PREFIX
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -32,7 +32,8 @@ _RENAMED: Final = {
 class SamSource:
     """Converts a change of a generated resource to changes of the SAM resource that generates it.
 
-    A property has the same name in both, unless `_rename` knows another. The checks of a patch confirm that.
+    A property has the same name in both, unless `_to_sam_property` knows another. The checks of a patch
+    confirm that.
 
     Args:
         template: The template as it is written.
@@ -42,7 +43,7 @@ class SamSource:
 
     Attributes:
         path: Where the file has the properties of the SAM resource, or of its event.
-        own: The resolved properties at `path`, without those that `Globals` or SAM itself supplies.
+        declared: The resolved properties at `path`, without those that `Globals` or SAM itself supplies.
     """
 
     def __init__(
@@ -56,71 +57,36 @@ class SamSource:
         if get_value(template.document, event_path) is not ABSENT:
             self.path = (*event_path, "Properties")
 
-        self.own: Properties = {}
+        self.declared: Properties = {}
         resolved = evaluate(get_value(template.document, self.path))
         if isinstance(resolved, Mapping):
-            self.own = resolved
+            self.declared = resolved
 
     def convert(self, old: Properties, new: Properties) -> Properties:
-        """Return `own` as it must be for the generated resource to change from `old` to `new`."""
-        result = dict(self.own)
+        """Return `declared` as it must be for the generated resource to change from `old` to `new`."""
+        result = dict(self.declared)
         changed = [name for name in {**old, **new} if old.get(name) != new.get(name)]
         for name in changed:
             before = old.get(name, ABSENT)
             after = new.get(name, ABSENT)
             if self._type == "AWS::IAM::Role" and name in ("Policies", "ManagedPolicyArns"):
-                policies = self._convert_policies(result.get("Policies", []), before, after)
+                policies = convert_policies(self._owner, result.get("Policies", []), before, after)
                 result["Policies"] = policies or ABSENT
             else:
-                sam_name, sam_before = self._rename(name, before)
-                _, sam_after = self._rename(name, after)
-                result[sam_name] = _rebase(self.own.get(sam_name, ABSENT), sam_before, sam_after)
+                sam_name, sam_before = self._to_sam_property(name, before)
+                _, sam_after = self._to_sam_property(name, after)
+                result[sam_name] = _apply_change(self.declared.get(sam_name, ABSENT), sam_before, sam_after)
         return {key: value for key, value in result.items() if value is not ABSENT}
 
-    def _rename(self, name: str, value: Any) -> tuple[str, Any]:
+    def _to_sam_property(self, name: str, value: Any) -> tuple[str, Any]:
         """Return a generated property's name and value as SAM declares them."""
         if name == "Tags" and isinstance(value, list):
             return name, tag_map.read(value)
         if name == "TracingConfig":
             return "Tracing", get_value(value, ("Mode",))
-        if name == "State" and "Enabled" in self.own:
+        if name == "State" and "Enabled" in self.declared:
             return "Enabled", value != "DISABLED"
         return _RENAMED.get(self._type, {}).get(name, name), value
-
-    def _convert_policies(self, own: Any, old: Any, new: Any) -> Any:
-        """Return SAM's `Policies` after a change of the role's inline or managed policies.
-
-        That one property has the ARNs and names of managed policies, documents and policy templates.
-        """
-        entries = dict(enumerate(wrap_in_list(own)))
-        for before, after in _iter_element_changes(list_or_empty(old), list_or_empty(new)):
-            is_inline_policy = isinstance(before, Mapping) or isinstance(after, Mapping)
-            if is_inline_policy:
-                index = self._find_document(entries, before, after)
-                entries[index] = try_parse_json(get_value(after, ("PolicyDocument",)))
-            else:
-                index = _find_managed_policy(entries, before)
-                entries[index] = after
-
-        items = [item for item in entries.values() if item is not ABSENT]
-        if len(items) == 1 and not isinstance(own, list):
-            return items[0]
-        return items
-
-    def _find_document(self, entries: Mapping[int, Any], before: Any, after: Any) -> int:
-        """Return the index of the entry that declares the inline policy `before`, or raise Refusal."""
-        name = get_value(before, ("PolicyName",))
-        if name is ABSENT or get_value(after, ("PolicyName",)) not in (name, ABSENT):
-            step = "Put its statements into `Policies` by hand, deploy, and delete the added policy"
-            raise Refusal("SAM chooses the names of a role's inline policies", step)
-        document = normalize(before.get("PolicyDocument"))
-        for index, entry in entries.items():
-            if normalize(entry) == document:
-                return index
-        step = (
-            f"Add a policy document to the `Policies` of {self._owner}, and revert the edit after deploying"
-        )
-        raise Refusal("The policy comes from a SAM policy template, an event or a connector", step)
 
 
 def is_sam(template: Template, logical_id: str) -> bool:
@@ -130,49 +96,36 @@ def is_sam(template: Template, logical_id: str) -> bool:
     return bool(template.resources[logical_id]["Type"].startswith(SAM_TYPE_PREFIX))
 
 
-def _rebase(own: Any, old: Any, new: Any) -> Any:
+def _apply_change(declared: Any, old: Any, new: Any) -> Any:
     """Apply the change from `old` to `new` to the part that neither `Globals` nor SAM itself supplies.
 
-    For example, if `{A: 1, B: 2}` becomes `{A: 1, B: 3}` and `own` is `{B: 2}`, the result is `{B: 3}`.
+    For example, if `{A: 1, B: 2}` becomes `{A: 1, B: 3}` and `declared` is `{B: 2}`, the result is `{B: 3}`.
     """
     if old == new:
-        return own
-    if normalize(own) == normalize(old):
+        return declared
+    if normalize(declared) == normalize(old):
         return new
     if isinstance(old, Mapping) and (isinstance(new, Mapping) or new is ABSENT):
-        return _rebase_map(own, old, new) or ABSENT
+        return _apply_map_change(declared, old, new) or ABSENT
     if isinstance(old, list) and isinstance(new, list):
-        inherited_count = len(old) - len(list_or_empty(own))
+        inherited_count = len(old) - len(list_or_empty(declared))
         return new[inherited_count:]  # The elements of `Globals` come first.
     return new
 
 
-def _rebase_map(own: Any, old: Any, new: Any) -> dict[str, Any]:
+def _apply_map_change(declared: Any, old: Any, new: Any) -> dict[str, Any]:
     keys: list[str] = []
-    if isinstance(own, Mapping):
-        keys.extend(own)
+    if isinstance(declared, Mapping):
+        keys.extend(declared)
     if new is not ABSENT:
         keys.extend(new)
 
     fields = {}
     for key in keys:
-        value = _rebase(get_value(own, (key,)), get_value(old, (key,)), get_value(new, (key,)))
+        value = _apply_change(get_value(declared, (key,)), get_value(old, (key,)), get_value(new, (key,)))
         if value is not ABSENT:
             fields[key] = value
     return fields
-
-
-def _iter_element_changes(old: list[Any], new: list[Any]) -> Iterator[tuple[Any, Any]]:
-    """Yield each changed element as `(before, after)`. An added or removed one is ABSENT on one side."""
-    pairs = pair_elements(old, new)
-    for index, before in enumerate(old):
-        if index not in pairs:
-            yield before, ABSENT
-        elif before != new[pairs[index]]:
-            yield before, new[pairs[index]]
-    for index, after in enumerate(new):
-        if index not in pairs.values():
-            yield ABSENT, after
 
 
 def _find_owner(template: Template, logical_id: str) -> str:
@@ -185,12 +138,3 @@ def _find_owner(template: Template, logical_id: str) -> str:
     # `OrderRole` belongs to `Order`, even if there is an `OrderR`.
     exact_owners = [name for name in owners if logical_id in (name, f"{name}Role")]
     return max(exact_owners or owners, key=len)
-
-
-def _find_managed_policy(entries: Mapping[int, Any], arn: Any) -> int:
-    """Return the index of the entry with a policy's ARN or name, or else the next free index."""
-    name = str(arn).rpartition("/")[2]
-    for index, entry in entries.items():
-        if entry in (arn, name):
-            return index
-    return len(entries)

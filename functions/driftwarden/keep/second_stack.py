@@ -1,7 +1,7 @@
 """Resolve the user's file for an imaginary second stack, which has other inputs than the deployed one.
 
 There, `!Ref Stage` is `SecondStage` and the account is 999999999999. If the real stage or account still
-appears in a resource, the file has it as a literal. `identifiers.py` refuses a patch that adds one.
+appears in a resource, the file has it as a literal. `other_stacks.py` refuses a patch that adds one.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ SECOND_VALUE: Final = re.compile(r"Second\w+")
 """The names, ids, imports and parameter values that the second stack is given."""
 _SCRIPT: Final = re.compile(r"[a-z]{2}[\s=][ -~]{6}")
 """Matches a command or an assignment. A short name can be valid Base64 by chance, but decodes to neither."""
-SETTING: Final = re.compile(
+GENERIC_VALUE: Final = re.compile(
     r"(?i).?"  # At most one character.
     r"|-?\d{1,11}(\.\d+)?"  # A number that is too short to be an account id.
     r"|true|false|yes|no|none|(en|dis)abled"
@@ -57,7 +57,7 @@ def _invent_parameter_value(draft: Draft, name: str) -> str:
 
     elements = []
     for text in current:
-        if SETTING.fullmatch(text):
+        if GENERIC_VALUE.fullmatch(text):
             elements.append(text)
         else:
             elements.append(least_used)

@@ -4,11 +4,8 @@ Loading and dumping a file would lose its comments and layout. This module finds
 each value, and replaces only that. For example, `Edit(("Delay",), 9)` turns `Delay: 1  # seconds` into
 `Delay: 9  # seconds`. `render.py` writes the new values.
 
-Terms:
-    member: An entry of a map, or an element of a list. `member_start` is where its key or dash is.
-    flow style: With brackets, as in `[a, b]` and all JSON. Block style has a line for each member.
-    block scalar: A string on the lines below a `|` or `>`.
-    margin: The whitespace that indents a line to a member's column.
+YAML's flow style has brackets, as in `[a, b]` and all JSON. Its block style has a line for each member of a
+map or a list.
 """
 
 from __future__ import annotations
@@ -21,7 +18,9 @@ from driftwarden.core.model import ABSENT, Path
 from driftwarden.keep.positions import Node, NodeTree, find_line_end
 from driftwarden.keep.refusal import Refusal
 from driftwarden.keep.render import Renderer
+from driftwarden.keep.splicing import Splicer
 
+_DASH: Final = "- "
 _ANCHOR: Final = re.compile(r"&\S+ +")
 
 
@@ -32,7 +31,7 @@ class Edit:
     path: Path = field(repr=False)
     value: Any = field(repr=False)
     mode: Literal["set", "insert", "wrap"] = "set"
-    """`insert` adds an element before the one at `path`. `wrap` puts the present value into a list."""
+    """`insert` adds an element before the one at `path`. For `wrap`, `value` is a list of the old value."""
 
 
 class TemplateText:
@@ -42,6 +41,7 @@ class TemplateText:
         self._text = text
         self._renderer = Renderer(text)
         self._tree = NodeTree(text, is_json=self._renderer.is_json)
+        self._splicer = Splicer(text, self._tree.scalars)
 
     def apply(self, edit: Edit) -> str:
         """Return the whole text after an edit. A path through an alias changes the anchor."""
@@ -57,22 +57,23 @@ class TemplateText:
         for missing_key in reversed(edit.path[depth + 1 :]):
             value = {missing_key: value}
 
-        if edit.mode == "wrap" and exists:
-            # `value` is the whole list, which replaces the member if there is no room for a dash.
-            return self._wrap(parent.members[key]) or self._replace(parent, key, value)
-
-        is_addition = not exists or edit.mode == "insert"
-        is_removal = not is_addition and value is ABSENT
-        adds_first_member = is_addition and not parent.members
-        removes_last_member = is_removal and len(parent.members) == 1
-        if adds_first_member or removes_last_member:
-            # Block style has no empty map or list, so the parent is written as a whole.
-            return self.apply(Edit(edit.path[:depth], _build_collection(key, value)))
-        if is_addition:
+        if not exists or edit.mode == "insert":
+            if not parent.members:
+                return self._rewrite_parent(edit.path[:depth], key, value)
             return self._insert(parent, key, value)
-        if is_removal:
+        if value is ABSENT:
+            if len(parent.members) == 1:
+                return self._rewrite_parent(edit.path[:depth], key, ABSENT)
             return self._remove(parent, key)
+
+        node = parent.members[key]
+        if edit.mode == "wrap" and self._has_room_for_dash(node):
+            return self._splicer.splice(node.start - len(_DASH), node.start, _DASH)
         return self._replace(parent, key, value)
+
+    def _rewrite_parent(self, parent_path: Path, key: str | int, value: Any) -> str:
+        """Add a first member or remove the last one. Block style has no empty map or list to edit."""
+        return self.apply(Edit(parent_path, _build_collection(key, value)))
 
     def mask(self, paths: list[Path], mask: str) -> str:
         """Return the text with the scalars at the paths masked. The lines keep their numbers."""
@@ -96,38 +97,42 @@ class TemplateText:
             start = anchor.end()
 
         if renderer.is_json:
-            margin = None
-            if self._starts_line(node.member_start):
-                margin = self._get_margin(node.member_start)
-            return self._splice(start, node.end, renderer.render_flow_member(None, value, margin))
+            indentation = None
+            if self._splicer.starts_line(node.key_or_dash_start):
+                indentation = self._splicer.get_indentation(node.key_or_dash_start)
+            return self._splicer.splice(
+                start, node.end, renderer.render_flow_member(None, value, indentation)
+            )
 
         if node.is_block_scalar and isinstance(value, str) and "\n" in value.strip():
-            return self._splice(start, node.end, self._render_block_scalar(node, value))
+            return self._splicer.splice(start, node.end, self._render_block_scalar(node, value))
 
         # The anchor of an alias can be anywhere, and flow style is valid everywhere.
         in_flow = parent.is_flow or member.alias_of is not None
         if in_flow or self._fits_on_key_line(node, value):
-            return self._splice(
+            return self._splicer.splice(
                 start, node.end, renderer.render_inline(value, in_flow=in_flow, quote=node.quote)
             )
 
-        block = renderer.render_block_member(key, value, self._get_margin(node.member_start))
-        return self._splice(node.member_start, node.end, block)
+        block = renderer.render_block_member(
+            key, value, self._splicer.get_indentation(node.key_or_dash_start)
+        )
+        return self._splicer.splice(node.key_or_dash_start, node.end, block)
 
     def _fits_on_key_line(self, node: Node, value: Any) -> bool:
         """Return whether a node starts on the line of its key, and its new value can be written there."""
         is_empty = node.start == node.end
-        if is_empty or "\n" in self._text[node.member_start : node.start]:
+        if is_empty or "\n" in self._text[node.key_or_dash_start : node.start]:
             return False
         if isinstance(value, list):
             return all(self._renderer.is_inline(item) for item in value)
         return self._renderer.is_inline(value)
 
     def _render_block_scalar(self, node: Node, value: str) -> str:
-        """Return a string as a block scalar with the margin of the one at `node`."""
+        """Return a string as a block scalar with the indentation of the one at `node`."""
         _header, _, old_body = self._text[node.start : node.end].partition("\n")
         body_start = node.end - len(old_body.lstrip())
-        margin = self._get_margin(body_start)
+        indentation = self._splicer.get_indentation(body_start)
 
         header = "|"
         if not value.endswith("\n"):
@@ -135,20 +140,19 @@ class TemplateText:
         lines = [header]
         for line in value.removesuffix("\n").split("\n"):
             if line:
-                lines.append(margin + line)
+                lines.append(indentation + line)
             else:
                 lines.append("")
         return "\n".join(lines)
 
-    def _wrap(self, node: Node) -> str | None:
-        """Make a block map a list element by putting a dash into its margin. Return None without room."""
-        dash = "- "
+    def _has_room_for_dash(self, node: Node) -> bool:
+        """Return whether a block map is indented enough to become a list element without moving."""
         first_member = next(iter(node.members.values()), node)
-        start = first_member.member_start
-        room = len(self._get_margin(start)) - len(self._get_margin(node.member_start))
-        if room >= len(dash) and start == node.start:
-            return self._splice(start - len(dash), start, dash)
-        return None
+        start = first_member.key_or_dash_start
+        room = len(self._splicer.get_indentation(start)) - len(
+            self._splicer.get_indentation(node.key_or_dash_start)
+        )
+        return room >= len(_DASH) and start == node.start
 
     def _insert(self, parent: Node, key: str | int, value: Any) -> str:
         nodes = list(parent.members.values())
@@ -157,73 +161,43 @@ class TemplateText:
             index = key
         neighbour = nodes[max(index - 1, 0)]
 
-        margin = self._get_margin(neighbour.member_start)
+        indentation = self._splicer.get_indentation(neighbour.key_or_dash_start)
         if not parent.is_flow:
-            separator = f"\n{margin}"
-            member = self._renderer.render_block_member(key, value, margin)
-        elif self._starts_line(neighbour.member_start):
-            separator = f",\n{margin}"
-            member = self._renderer.render_flow_member(key, value, margin)
+            separator = f"\n{indentation}"
+            member = self._renderer.render_block_member(key, value, indentation)
+        elif self._splicer.starts_line(neighbour.key_or_dash_start):
+            separator = f",\n{indentation}"
+            member = self._renderer.render_flow_member(key, value, indentation)
         else:
             separator = ", "
             member = self._renderer.render_flow_member(key, value)
 
         # A line after some block scalars changes their value. A map's new entry can go before those instead.
-        if index == 0 or (isinstance(key, str) and neighbour.end in self._tree.open_ends):
-            return self._splice(neighbour.member_start, neighbour.member_start, member + separator)
+        if index == 0 or (isinstance(key, str) and neighbour.end in self._tree.unsafe_insert_positions):
+            return self._splicer.splice(
+                neighbour.key_or_dash_start, neighbour.key_or_dash_start, member + separator
+            )
         end = neighbour.end
         if not parent.is_flow:
             end = find_line_end(self._text, end)
-        return self._splice(end, end, separator + member)
+        return self._splicer.splice(end, end, separator + member)
 
     def _remove(self, parent: Node, key: str | int) -> str:
         node = parent.members[key]
-        has_own_lines = not parent.is_flow and self._starts_line(node.member_start)
+        has_own_lines = not parent.is_flow and self._splicer.starts_line(node.key_or_dash_start)
         if has_own_lines:
-            start = self._find_line_start(node.member_start)
+            start = self._splicer.find_line_start(node.key_or_dash_start)
             line_break = self._text.find("\n", node.end)
             if line_break == -1:  # The file does not end with a line break, and that stays so.
-                return self._splice(start, len(self._text), "").rstrip("\r\n")
-            return self._splice(start, line_break + 1, "")
+                return self._splicer.splice(start, len(self._text), "").rstrip("\r\n")
+            return self._splicer.splice(start, line_break + 1, "")
 
         # Remove the separator too: the one before the last member, or the one after any other.
         siblings = list(parent.members.values())
         index = list(parent.members).index(key)
         if node is siblings[-1]:
-            return self._splice(siblings[index - 1].end, node.end, "")
-        return self._splice(node.member_start, siblings[index + 1].member_start, "")
-
-    def _splice(self, start: int, end: int, new: str) -> str:
-        """Return the text with a range replaced. The comments in it move to lines of their own above it."""
-        text = self._text
-        newline = "\n"
-        if "\r\n" in text:
-            newline = "\r\n"
-
-        line_start = self._find_line_start(start)
-        margin = re.split(r"\S", text[line_start:], maxsplit=1)[0]
-        comments = "".join(margin + comment + newline for comment in self._list_comments(start, end))
-        return text[:line_start] + comments + text[line_start:start] + new.replace("\n", newline) + text[end:]
-
-    def _list_comments(self, start: int, end: int) -> list[str]:
-        # Blank out the scalars, because a `#` in one of them starts no comment.
-        characters = list(self._text[start:end])
-        for node in self._tree.scalars:
-            content_start = node.start
-            if node.is_block_scalar:  # Its first line can end with a comment.
-                content_start = find_line_end(self._text, node.start)
-            for position in range(max(content_start, start), min(node.end, end)):
-                characters[position - start] = "\n"
-        return re.findall(r"#[^\r\n]*", "".join(characters))
-
-    def _find_line_start(self, position: int) -> int:
-        return self._text.rfind("\n", 0, position) + 1
-
-    def _starts_line(self, position: int) -> bool:
-        return not self._text[self._find_line_start(position) : position].strip()
-
-    def _get_margin(self, position: int) -> str:
-        return re.sub(r"\S", " ", self._text[self._find_line_start(position) : position])
+            return self._splicer.splice(siblings[index - 1].end, node.end, "")
+        return self._splicer.splice(node.key_or_dash_start, siblings[index + 1].key_or_dash_start, "")
 
 
 def _build_collection(key: str | int, value: Any) -> dict[str | int, Any] | list[Any]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.errors import StateError, StateUnreadable
 from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.predeploy.new_stack import NewStack
+from driftwarden.predeploy.new_stack import ChangeSet, NewStack
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.template.inputs import StackInputs
@@ -29,7 +29,10 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
     status_reason = change_set.get("StatusReason", "")
     if change_set["Status"] == "FAILED" and any(text in status_reason for text in _NO_CHANGES):
         return NewStack(
-            name=change_set["StackName"], region=api.region, listed_changes={}, find_nested=_find_unchanged
+            name=change_set["StackName"],
+            region=api.region,
+            change_set=ChangeSet(),
+            find_nested=_find_unchanged,
         )
     if change_set["Status"] != "CREATE_COMPLETE":
         raise StateError(
@@ -53,6 +56,7 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
     tags = None
     if "Tags" in change_set:
         tags = StackDescription(change_set).tags
+    replaced = frozenset(key for key, change in changes.items() if change.get("Replacement") == "True")
     inputs = StackInputs.from_description(change_set, {})
     return NewStack(
         name=change_set["StackName"],
@@ -61,10 +65,10 @@ def read_change_set(api: StackApi, stack: str, name: str) -> NewStack:
         parameters=inputs.parameters,
         resolved_parameters=inputs.resolved_parameters,
         tags=tags,
-        listed_changes={key: change.get("Replacement") == "True" for key, change in changes.items()},
+        change_set=ChangeSet(listed=frozenset(changes), replaced=replaced),
         find_nested=find_nested,
     )
 
 
 def _find_unchanged(_logical_id: str, _url: str) -> NewStack:
-    return NewStack(listed_changes={}, find_nested=_find_unchanged)
+    return NewStack(change_set=ChangeSet(), find_nested=_find_unchanged)

@@ -7,20 +7,21 @@ template has 5, the edit is overwritten, and if it has 9, the edit is adopted. `
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.findings import SuppressionKind
+from driftwarden.core.findings import ResourceResult, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, Properties, StackRef, StackState
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import Deployment
-from driftwarden.predeploy.new_stack import NewStack
+from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset
+from driftwarden.predeploy.other_declarations import WrittenResources
 from driftwarden.predeploy.predictions import build_prediction
 from driftwarden.predeploy.report import Decision, Prediction, StackPrediction, Verdict
 from driftwarden.predeploy.verdicts import VerdictRules
@@ -34,6 +35,15 @@ from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 
 _UNFINISHED: Final = "A failed operation is unfinished, so a deploy can also update unchanged resources."
+
+
+@dataclass(frozen=True, slots=True)
+class _EvaluatedStack:
+    """A scanned stack, with the change of each resource or the `error` that left those unknown."""
+
+    scan: StackScanDetails
+    changes: Mapping[str, ResourceChange]
+    error: str = ""
 
 
 def check_deployment(
@@ -72,114 +82,119 @@ def check_deployment(
         live={scan.report.ref: _get_live_properties(scan) for scan in scans},
     )
     # Every stack is evaluated before any output is built, because one can reveal another's secret.
-    checks = [_StackCheck(scan, deployment) for scan in scans]
-    return [check.build_result() for check in checks]
+    stacks = [_evaluate_stack(scan, deployment) for scan in scans]
+    return [_build_result(stack, deployment) for stack in stacks]
 
 
 def _get_live_properties(scan: StackScanDetails) -> dict[str, Properties]:
     return {result.record.logical_id: result.live or {} for result in scan.results}
 
 
-class _StackCheck:
-    """The check of one stack. Its new template is evaluated only if the stack has, or may have, an edit."""
+def _evaluate_stack(scan: StackScanDetails, deployment: Deployment) -> _EvaluatedStack:
+    """Evaluate the new template and register its secrets, if the stack has or may have an edit."""
+    if not scan.report.findings and not _list_uncompared(scan):
+        return _EvaluatedStack(scan, changes={})
+    try:
+        stack = _EvaluatedStack(scan, deployment.list_changes(scan.report.ref))
+    except StateError as error:
+        stack = _EvaluatedStack(scan, changes={}, error=str(error))
+    _register_secrets(scan, stack.changes)
+    return stack
 
-    def __init__(self, scan: StackScanDetails, deployment: Deployment) -> None:
-        self._scan = scan
-        self._deployment = deployment
-        self._ref = scan.report.ref
-        self._changes: Mapping[str, ResourceChange] = {}
-        self._error = ""  # Why the changes are unknown.
 
-        self._unchecked = []
-        for resource in scan.report.resources:
-            is_unchecked = get_not_compared_cause(resource) or resource.outcome is Outcome.NOT_SUPPORTED
-            if is_unchecked and resource.resource_type != NESTED_STACK_TYPE:
-                self._unchecked.append(resource)
+def _build_result(stack: _EvaluatedStack, deployment: Deployment) -> StackPrediction:
+    """Return the verdicts, and name the resources that may change but were not fully compared.
 
-        if scan.report.findings or self._unchecked:
-            try:
-                self._changes = deployment.list_changes(self._ref)
-            except StateError as error:
-                self._error = str(error)
-            self._register_secrets()
+    Such a resource is a problem, which makes the check incomplete. If it can never be compared, for example
+    because its type is unsupported, it is only a warning.
+    """
+    scan = stack.scan
+    problems = list(_iter_stack_problems(scan.scanner.state, deployment.access.source))
+    warnings = list(scan.report.warnings)
+    for resource in _list_uncompared(scan):
+        change = stack.changes.get(resource.logical_id)
+        if change and change.is_untouched:
+            continue
+        message = f"{format_resource(resource)} may change, but was not fully compared: {resource.reason}"
+        is_permanent = get_not_compared_cause(resource) in (None, NotComparedCause.UNRESOLVED_TOKEN)
+        if is_permanent:
+            warnings.append(message)
+        else:
+            problems.append(message)
 
-    def build_result(self) -> StackPrediction:
-        """Return the verdicts, and name the resources that may change but were not fully compared.
+    redact = deployment.access.secrets.redactor.redact_text
+    return StackPrediction(
+        ref=scan.report.ref,
+        predictions=tuple(sorted(_iter_predictions(stack, deployment), key=lambda item: item.rank)),
+        problems=tuple(map(redact, problems)),
+        warnings=tuple(map(redact, warnings)),
+    )
 
-        Such a resource is a problem, which makes the check incomplete. If it can never be compared, for
-        example because its type is unsupported, it is only a warning.
-        """
-        redact = self._deployment.access.secrets.redactor.redact_text
-        problems = [*self._iter_stack_problems()]
-        warnings = [*self._scan.report.warnings]
-        for resource in self._unchecked:
-            change = self._changes.get(resource.logical_id)
-            if change and change.is_untouched:
-                continue
-            message = f"{format_resource(resource)} may change, but was not fully compared: {resource.reason}"
-            is_permanent = get_not_compared_cause(resource) in (None, NotComparedCause.UNRESOLVED_TOKEN)
-            if is_permanent:
-                warnings.append(message)
-            else:
-                problems.append(message)
 
-        return StackPrediction(
-            ref=self._ref,
-            predictions=tuple(sorted(self._iter_predictions(), key=lambda item: item.rank)),
-            problems=tuple(map(redact, problems)),
-            warnings=tuple(map(redact, warnings)),
-        )
+def _list_uncompared(scan: StackScanDetails) -> list[ResourceResult]:
+    uncompared: list[ResourceResult] = []
+    for resource in scan.report.resources:
+        is_uncompared = get_not_compared_cause(resource) or resource.outcome is Outcome.NOT_SUPPORTED
+        if is_uncompared and resource.resource_type != NESTED_STACK_TYPE:
+            uncompared.append(resource)
+    return uncompared
 
-    def _register_secrets(self) -> None:
-        """A hotfix can put a secret in plaintext where only the new template shows that it is one."""
-        scanner = self._scan.scanner
-        records = {name: change.record for name, change in self._changes.items() if change.record}
-        if isinstance(scanner.resolver, LiveResolver):
-            scanner.resolver.register_stack_secrets(replace(scanner.state, records=records))
-        for result in self._scan.results:
-            record = records.get(result.record.logical_id)
-            if result.live and record:
-                baseline = resolve_baseline(record, scanner.state, scanner.resolver)
-                register_live_secrets(result.live, record, baseline)
 
-    def _iter_stack_problems(self) -> Iterator[str]:
-        state = self._scan.scanner.state
-        source = self._deployment.access.source
-        if state.acceptances_error:
-            yield f"Accepted values were not checked: {state.acceptances_error}"
-        try:
-            if activity := source.get_lock_status(self._ref).activity:
-                yield f"The stack is being changed ({activity}). Check again when that has finished."
-            elif source.is_stale(state):
-                yield "The stack was deployed during the check. Check again."
-            elif any(record.unsettled for record in state.records.values()):
-                yield _UNFINISHED
-            elif state.records:
-                source.check_writable(self._ref)  # Raises StateConflict for a failed CloudFormation stack.
-        except StateConflict:
+def _register_secrets(scan: StackScanDetails, changes: Mapping[str, ResourceChange]) -> None:
+    """A hotfix can put a secret in plaintext where only the new template shows that it is one."""
+    scanner = scan.scanner
+    records = {name: change.record for name, change in changes.items() if change.record}
+    if isinstance(scanner.resolver, LiveResolver):
+        scanner.resolver.register_stack_secrets(replace(scanner.state, records=records))
+    for result in scan.results:
+        record = records.get(result.record.logical_id)
+        if result.live and record:
+            baseline = resolve_baseline(record, scanner.state, scanner.resolver)
+            register_live_secrets(result.live, record, baseline)
+
+
+def _iter_stack_problems(state: StackState, source: StackSource) -> Iterator[str]:
+    if state.acceptances_error:
+        yield f"Accepted values were not checked: {state.acceptances_error}"
+    try:
+        if activity := source.get_lock_status(state.ref).activity:
+            yield f"The stack is being changed ({activity}). Check again when that has finished."
+        elif source.is_stale(state):
+            yield "The stack was deployed during the check. Check again."
+        elif any(record.unsettled for record in state.records.values()):
             yield _UNFINISHED
-        except StateError as error:
-            yield str(error)
+        elif state.records:
+            source.check_writable(state.ref)  # Raises StateConflict for a failed CloudFormation stack.
+    except StateConflict:
+        yield _UNFINISHED
+    except StateError as error:
+        yield str(error)
 
-    def _iter_predictions(self) -> Iterator[Prediction]:
-        scanner = self._scan.scanner
-        find_asset = NewStack().find_asset  # Finds nothing. A removed or unreadable stack has no update.
-        if any(change.record for change in self._changes.values()):
-            find_asset = self._deployment.get_update(self._ref).new.find_asset
-        rules = VerdictRules(scanner, self._changes, AdoptionChecker(scanner, self._changes, find_asset))
 
-        for result in self._scan.results:
-            change = self._changes.get(result.record.logical_id)
-            for difference in result.differences:
-                if change:
-                    new = change.record
-                    decision = rules.decide(result.select_copy(difference.target), difference)
-                else:
-                    new = None
-                    decision = Decision(Verdict.UNDETERMINED, self._error)
+def _iter_predictions(stack: _EvaluatedStack, deployment: Deployment) -> Iterator[Prediction]:
+    scanner = stack.scan.scanner
+    find_asset: AssetFinder = find_no_asset  # A removed or unreadable stack has no update.
+    if any(change.record for change in stack.changes.values()):
+        find_asset = deployment.get_update(stack.scan.report.ref).new.find_asset
+    rules = VerdictRules(
+        scanner,
+        stack.changes,
+        AdoptionChecker(scanner, stack.changes, find_asset),
+        WrittenResources(stack.changes, scanner.state.ref),
+    )
 
-                suppression = difference.suppression
-                is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
-                # What another stack attaches is not an edit, so it must not fail every update.
-                if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
-                    yield build_prediction(scanner, result, difference, new, decision)
+    for result in stack.scan.results:
+        change = stack.changes.get(result.record.logical_id)
+        for difference in result.differences:
+            if change:
+                new = change.record
+                decision = rules.decide(result.select_copy(difference.target), difference)
+            else:
+                new = None
+                decision = Decision(Verdict.UNDETERMINED, stack.error)
+
+            suppression = difference.suppression
+            is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
+            # What another stack attaches is not an edit, so it must not fail every update.
+            if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
+                yield build_prediction(scanner, result, difference, new, decision)

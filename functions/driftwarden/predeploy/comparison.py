@@ -102,7 +102,7 @@ class TemplateComparer:
             return UNCHANGED
         # CloudFormation can return `café` as `caf?`, so such a difference is not certain.
         comparer = DeclarationComparer(compares_text=True, has_lossy_text=True)
-        if any(is_certain for _, is_certain in comparer.iter_changes(before, after)):
+        if comparer.certainly_differ(before, after):
             return CHANGED
         return Comparison(undetermined_reason="CloudFormation does not return its exact deployed value")
 

@@ -34,11 +34,11 @@ def describe_nested(parent: StackUpdate, logical_id: str, child: DeployedStack) 
         StateUnreadable: The nested stack's new template is not available.
     """
     change = parent.resources.get_change(logical_id)
-    properties = parent.resources.new_properties[logical_id]
+    properties = change.evaluated_properties
 
     url = str(get_value(properties, ("TemplateURL",)))
     nested = _find_template(parent.new, logical_id, url, change)
-    if nested.is_change_set:
+    if nested.change_set:
         return replace(nested, secret_parameters=child.inputs.secret_parameters)
 
     if parent.resources.has_new_stack_tags or _may_change(change, "Tags"):

@@ -5,9 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 from driftwarden.state.template.parser import Template
+
+AssetFinder: TypeAlias = Callable[[str], Path | None]
+
+
+def find_no_asset(_key: str) -> None:
+    """The `AssetFinder` of a stack without local files."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ChangeSet:
+    """The logical ids that a change set lists, and those of them that it certainly replaces."""
+
+    listed: frozenset[str] = frozenset()
+    replaced: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +41,7 @@ class NewStack:
         resolved_parameters: The values of SSM parameter types, if CloudFormation has already read them.
         tags: None if the deployed stack tags are kept.
         dependencies: The display names of the stacks that are deployed before it.
-        listed_changes: For a change set, whether each resource that it lists is replaced, by logical id.
+        change_set: The changes that CloudFormation has found, if the stack comes from a change set.
         find_nested: Returns a nested stack, given its logical id and `TemplateURL`. None means that its
             template is not available. Raises StateError if it is unreadable.
         find_asset: Returns the local file or directory that is uploaded under an S3 key, or None.
@@ -44,11 +58,6 @@ class NewStack:
     resolved_parameters: Mapping[str, str] = field(default_factory=dict, repr=False)
     tags: Mapping[str, str] | None = field(default=None, repr=False)
     dependencies: tuple[str, ...] = ()
-    listed_changes: Mapping[str, bool] | None = None
+    change_set: ChangeSet | None = None
     find_nested: Callable[[str, str], NewStack | None] = lambda _logical_id, _url: None
-    find_asset: Callable[[str], Path | None] = lambda _key: None
-
-    @property
-    def is_change_set(self) -> bool:
-        """Whether it comes from a change set, for which CloudFormation has already found the changes."""
-        return self.listed_changes is not None
+    find_asset: AssetFinder = find_no_asset

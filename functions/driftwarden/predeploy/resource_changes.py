@@ -21,9 +21,7 @@ from driftwarden.keep.changes import (
     allows_replacement,
     requires_replacement,
 )
-from driftwarden.keep.declarations import (
-    DeclarationComparer,
-)
+from driftwarden.keep.declarations import DeclarationComparer
 from driftwarden.predeploy.comparison import UNCHANGED, Comparison, TemplateComparer
 from driftwarden.predeploy.deployed import DeployedStack
 from driftwarden.predeploy.new_stack import NewStack
@@ -50,8 +48,6 @@ class ResourceChanges:
         live: The live properties by logical id.
 
     Attributes:
-        new_properties: The evaluated properties by logical id, with placeholders for unknown values.
-            `get_change` adds those of a resource that may exist after the deployment.
         stack_tags: The stack's tags after the deployment.
         has_new_stack_tags: Whether they may differ from the deployed ones.
     """
@@ -69,7 +65,6 @@ class ResourceChanges:
         self._comparer = TemplateComparer(deployed, evaluator)
         self._changes: dict[str, ResourceChange] = {}
         self._in_progress: set[str] = set()
-        self.new_properties: dict[str, Any] = {}
 
         self.stack_tags = self._state.tags
         if new.tags is not None and not deployed.is_cdkd:
@@ -113,14 +108,13 @@ class ResourceChanges:
         properties = self._deployed.rewrite(evaluated, base)
         if properties is ABSENT:
             properties = {}
-        self.new_properties[logical_id] = properties
 
         record = self._build_record(base, declaration["Type"], properties)
         if old is None:
-            return ResourceChange(action=Action.CREATE, record=record)
+            return ResourceChange(action=Action.CREATE, record=record, evaluated_properties=properties)
         if old.resource_type != record.resource_type:
-            return ResourceChange(action=Action.REPLACE, record=record)
-        return self._compare_resource(old, record, condition)
+            return ResourceChange(action=Action.REPLACE, record=record, evaluated_properties=properties)
+        return self._compare_resource(old, record, properties, condition)
 
     def _evaluate_condition(self, logical_id: str, declaration: Mapping[str, Any]) -> _ConditionResult:
         name = declaration.get("Condition")
@@ -134,24 +128,24 @@ class ResourceChanges:
         return _ConditionResult(may_exist=True, undetermined_reason=str(self._reasons.explain(result)))
 
     def _compare_resource(
-        self, old: ResourceState, new: ResourceState, condition: _ConditionResult
+        self, old: ResourceState, new: ResourceState, properties: Any, condition: _ConditionResult
     ) -> ResourceChange:
         """Return the change of a resource that both templates declare with the same type."""
         logical_id = old.logical_id
         live = self._live.get(logical_id, {})
-        paths, undetermined = self._comparer.compare_properties(old, self.new_properties[logical_id], live)
+        paths, undetermined = self._comparer.compare_properties(old, properties, live)
         if condition.undetermined_reason:
             undetermined[WHOLE_RESOURCE] = condition.undetermined_reason
 
         metadata = self._compare_metadata(logical_id)
         if metadata.undetermined_reason:
             undetermined[("Metadata",)] = metadata.undetermined_reason
-        listed_changes = self._new.listed_changes or {}
-        if self._new.is_change_set and logical_id not in listed_changes:
+        change_set = self._new.change_set
+        if change_set and logical_id not in change_set.listed:
             undetermined.clear()  # CloudFormation knows the hidden values, and has found no change.
 
         cause = self._find_other_cause(logical_id, metadata)
-        is_listed_as_replaced = listed_changes.get(logical_id, False)
+        is_listed_as_replaced = change_set is not None and logical_id in change_set.replaced
         if is_listed_as_replaced or requires_replacement(old.resource_type, paths, self._state.ref.source):
             action = Action.REPLACE
         elif paths or cause:
@@ -161,6 +155,7 @@ class ResourceChanges:
         return ResourceChange(
             action=action,
             record=new,
+            evaluated_properties=properties,
             paths=tuple(paths),
             undetermined=undetermined,
             cause=cause,
@@ -187,7 +182,7 @@ class ResourceChanges:
         )
 
     def _compare_metadata(self, logical_id: str) -> Comparison:
-        if self._new.is_change_set:
+        if self._new.change_set:
             return UNCHANGED  # The change set itself lists the resources that are updated.
         return self._comparer.compare_metadata(logical_id)
 
@@ -195,7 +190,7 @@ class ResourceChanges:
         """Return what updates a resource apart from its properties, for a message. Empty if nothing does."""
         if self.has_new_stack_tags:
             return "the stack's tags"
-        if logical_id in (self._new.listed_changes or ()):
+        if self._new.change_set and logical_id in self._new.change_set.listed:
             return "it, according to the change set"
         if metadata.is_changed:
             return "its metadata"

@@ -104,7 +104,7 @@ class StackUpdate:
     def _predict_attribute(self, change: ResourceChange, record: ResourceState, name: str) -> Any:
         """Return the value of an attribute that an update without replacement may change."""
         if name in record.properties:
-            return mark_new(self.resources.new_properties[record.logical_id][name])
+            return mark_new(change.evaluated_properties[name])
         if change.paths and name.startswith("Latest"):  # Such as `LatestVersionNumber`.
             return NEW_VALUE
         subject = f"{record.logical_id}.{name}"
@@ -131,7 +131,7 @@ def _select_template(new: NewStack, deployed: DeployedStack) -> Template:
             raise StateUnreadable("The stack's template is not a local file.")
         return deployed.evaluator.template
 
-    if not new.is_change_set and new.template.has_macros:
+    if not new.change_set and new.template.has_macros:
         message = "The new template has a transform or module, which only CloudFormation can expand."
         if not deployed.is_cdkd:
             message += " Create a change set, and check it with --change-set."

@@ -26,6 +26,11 @@ from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.predeploy.other_declarations import (
+    OtherDeclaration,
+    WrittenResources,
+    match_other_declaration,
+)
 from driftwarden.predeploy.report import Decision, Verdict
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -52,6 +57,7 @@ class VerdictRules:
     scanner: ResourceScanner
     changes: Mapping[str, ResourceChange]
     adoption: AdoptionChecker
+    written: WrittenResources
 
     def decide(self, result: ResourceScanResult, difference: Difference) -> Decision:
         """Return the verdict on a difference, and its reason, which is not redacted."""
@@ -88,10 +94,10 @@ class VerdictRules:
                 reason += f" ({changed})"
             return Decision(Verdict.OVERWRITTEN, reason)
 
-        other_has_live_value = self.adoption.match_other_declaration(result, difference)
-        if other_has_live_value is True:
+        other = match_other_declaration(result, difference, self.written, self.scanner.context)
+        if other is OtherDeclaration.SAME_VALUE:
             return Decision(Verdict.ADOPTED, "another resource of the new template declares it")
-        if other_has_live_value is False:
+        if other is OtherDeclaration.DIFFERENT_VALUE:
             return Decision(
                 Verdict.OVERWRITTEN, "another resource of the new template declares it differently"
             )

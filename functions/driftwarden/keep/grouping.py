@@ -1,0 +1,111 @@
+"""Decide which findings are patched together, so that as many as possible are kept.
+
+A tag can be kept alone. A table's billing mode and its throughput are valid only in combination, so they are
+kept or refused together. Two queues that share a parameter can be kept only in the same patch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import Path
+from driftwarden.core.property_paths import overlaps
+from driftwarden.keep.eligibility import Candidate, build_dependency_refusal
+from driftwarden.keep.patch import Patch, Patcher
+from driftwarden.keep.refusal import Refusal
+from driftwarden.state.template.parser import TemplateError
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Progress:
+    """The result so far. A finding is kept in `patch`, or refused, or still undecided."""
+
+    patch: Patch
+    refused: Mapping[Candidate, Refusal]
+    undecided: Sequence[Candidate]
+
+    def with_kept(self, items: Sequence[Candidate], patch: Patch) -> Progress:
+        """Return the result once `patch` has these findings too."""
+        return replace(self, patch=patch, undecided=self.list_undecided_except(items))
+
+    def with_refused(self, items: Sequence[Candidate], refusal: Refusal) -> Progress:
+        """Return the result once these findings are refused. One that is already decided stays as it is."""
+        added = {item: refusal for item in items if item in self.undecided}
+        return replace(self, refused={**self.refused, **added}, undecided=self.list_undecided_except(items))
+
+    def list_undecided_except(self, items: Sequence[Candidate]) -> list[Candidate]:
+        """Return the undecided findings other than these."""
+        return [item for item in self.undecided if item not in items]
+
+
+def keep_findings(
+    patcher: Patcher, items: Sequence[Candidate], refused: Mapping[Candidate, Refusal]
+) -> Progress:
+    """Keep or refuse each of `items`. No patch may contain a finding that is already `refused`."""
+    progress = Progress(patch=Patch(patcher.original), refused=refused, undecided=items)
+    for resource_items in group_by(items, lambda item: item.finding.logical_id).values():
+        progress = _keep_resource(patcher, progress, resource_items)
+    return progress
+
+
+def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[Candidate]) -> Progress:
+    """Try one patch for all findings of a resource, and then one for each part that can be kept alone."""
+    independent = [item for item in items if item.is_independent]
+    dependent = [item for item in items if not item.is_independent]
+    if blocker := _find_refused_dependency(progress, items[0]):
+        progress = progress.with_refused(dependent, build_dependency_refusal(blocker))
+
+    has_several_parts = bool(independent) and len(items) > 1
+    if has_several_parts:
+        with suppress(Refusal):
+            return _keep_together(patcher, progress, items)
+
+    parts = [dependent] + [[item] for item in independent]
+    for part in parts:
+        try:
+            progress = _keep_together(patcher, progress, part)
+        except Refusal as refusal:
+            progress = progress.with_refused(part, refusal)
+    return progress
+
+
+def _find_refused_dependency(progress: Progress, item: Candidate) -> Candidate | None:
+    """Return a refused finding on which the other findings of the item's resource may depend."""
+    for other in progress.refused:
+        if other.is_selected and not other.is_independent and other.has_same_resource(item):
+            return other
+    return None
+
+
+def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[Candidate]) -> Progress:
+    """Keep all undecided findings among `items` with one patch, or raise Refusal."""
+    undecided = [item for item in items if item in progress.undecided]
+    if not undecided:
+        return progress
+
+    try:
+        patch = patcher.extend(progress.patch, undecided, progress.refused)
+    except TemplateError:
+        raise Refusal("No edit was found that declares this value and leaves the template valid") from None
+    except Refusal as refusal:
+        # A shared parameter, mapping entry or anchor can change if all of its values were edited alike.
+        if affected := _list_affected(progress.list_undecided_except(undecided), refusal.side_effects):
+            with suppress(Refusal):
+                return _keep_together(patcher, progress, [*undecided, *affected])
+        raise
+    return progress.with_kept(undecided, patch)
+
+
+def _list_affected(items: Sequence[Candidate], template_paths: Sequence[Path]) -> list[Candidate]:
+    """Return the findings at these paths, and those that must be kept with them."""
+    affected = [item for item in items if overlaps(item.template_path, template_paths)]
+    dependent = [item for item in affected if not item.is_independent]
+    for item in items:
+        if item in affected or item.is_independent:
+            continue
+        if any(item.has_same_resource(other) for other in dependent):
+            affected.append(item)
+    return affected

@@ -1,0 +1,121 @@
+"""Write a live value in the form that the file already uses, so that a patch changes as little as it can.
+
+If the file has `Action: [b, a]` and AWS returns `[a, b, c]`, the result is `[b, a, c]`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.elements import has_elements
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.undeclared import UndeclaredFinder
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.property_paths import map_leaves
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.keep.declared_values import to_declared_value
+from driftwarden.keep.pairing import normalize, pair_elements, wrap_in_list
+
+_ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
+
+
+class ValueMerger:
+    """Merges the values of one resource, given its declaration, its live properties and its stack."""
+
+    def __init__(self, record: ResourceState, live: Properties, context: ComparisonContext) -> None:
+        self._differ = ResourceDiffer.from_record(record, record.properties, context)
+        self._undeclared = UndeclaredFinder(self._differ, live)
+
+    def merge(self, prop: PropertyContext, declared: Any, live: Any) -> Any:
+        """Return the live value, with the declared form of each part that means the same."""
+        if declared is ABSENT or declared == live:
+            return live
+        if prop.is_document or isinstance(declared, Mapping) or isinstance(live, Mapping):
+            declared = try_parse_json(declared)
+            live = try_parse_json(live)
+        if isinstance(declared, Mapping) and isinstance(live, Mapping):
+            return self._merge_maps(prop, declared, live)
+        if isinstance(declared, list) and isinstance(live, list):
+            return self._merge_lists(prop, declared, live)
+        if prop.is_free_form and (isinstance(declared, list) or isinstance(live, list)):
+            # In a policy, a value and a list with only that value are the same.
+            items = self._merge_lists(prop, wrap_in_list(declared), wrap_in_list(live))
+            if isinstance(declared, list) or len(items) != 1:
+                return items
+            return items[0]
+        if self._is_same(prop, declared, live):
+            return declared
+        return live
+
+    def _merge_lists(self, prop: PropertyContext, declared: list[Any], live: list[Any]) -> list[Any]:
+        """Return the live elements, in the file's order unless the order has a meaning."""
+        element = prop.element
+        pairs = pair_elements(declared, live, lambda old, new: self._is_same(element, old, new))
+        in_live_order = list(live)
+        for declared_index, live_index in pairs.items():
+            old = declared[declared_index]
+            new = live[live_index]
+            if self._is_same(element, old, new):
+                in_live_order[live_index] = old
+            else:
+                in_live_order[live_index] = self.merge(element, old, new)
+
+        paired = list(pairs.values())
+        added = [index for index in range(len(live)) if index not in paired]
+        in_file_order = [in_live_order[index] for index in paired + added]
+
+        is_unordered = has_elements(prop) or self._differ.is_equivalent(prop, in_live_order, in_file_order)
+        if is_unordered or self._is_in_policy(prop):
+            return in_file_order
+        return in_live_order
+
+    def _merge_maps(self, prop: PropertyContext, declared: Properties, live: Properties) -> Properties:
+        merged = {}
+        for key, value in declared.items():
+            if key in live or self._stays_declared(prop.get_child(key), value):
+                merged[key] = value
+        for key, value in live.items():
+            merged[key] = self.merge(prop.get_child(key), declared.get(key, ABSENT), value)
+        return merged
+
+    def _is_in_policy(self, prop: PropertyContext) -> bool:
+        return prop.is_free_form and any("Polic" in step for step in prop.schema_path)
+
+    def _is_same(self, prop: PropertyContext, declared: Any, live: Any) -> bool:
+        """Return whether a declared value means the same as the live one, so that it need not change."""
+        if self._is_in_policy(prop) and not isinstance(declared, Mapping | list):
+            # IAM stores the principal `123456789012` as the ARN of that account's root.
+            account = _get_principal_account(live)
+            if normalize(declared) in (normalize(live), account):
+                return True
+
+        declared = map_leaves(declared, _replace_hidden)
+        is_equivalent = self._differ.is_equivalent(prop, declared, live)
+        return is_equivalent and not any(self._undeclared.find_inside(prop, declared, live))
+
+    def _stays_declared(self, prop: PropertyContext, declared: Any) -> bool:
+        """Return whether a declared field stays although the live value lacks it."""
+        if prop.never_read_back or prop.is_unread or prop.is_unknown_field:
+            return True
+        if prop.is_free_form:
+            return False
+        is_unset = to_declared_value(prop, declared) is ABSENT
+        return is_unset or normalize(declared) == normalize(prop.get_default())
+
+
+def _get_principal_account(principal: Any) -> str | None:
+    if match := _ACCOUNT_PRINCIPAL.fullmatch(str(principal)):
+        return match[1]
+    return None
+
+
+def _replace_hidden(leaf: Any) -> Any:
+    """Return UNKNOWN, which matches any live value, for a secret or an unresolved value."""
+    if is_hidden(leaf):
+        return UNKNOWN
+    return leaf

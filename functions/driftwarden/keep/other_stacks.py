@@ -1,0 +1,63 @@
+"""Refuse a patch that would give this stack's names or ids to the other stacks of the same file.
+
+The file is resolved for an imaginary second stack, with another name, account, region and parameters. If this
+stack's queue ARN appears there after the patch, the patch has written that ARN as a literal.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.keep.draft import Draft
+from driftwarden.keep.expression_inputs import list_inputs
+from driftwarden.keep.identifiers import Identifier
+from driftwarden.keep.refusal import Refusal
+from driftwarden.keep.second_stack import GENERIC_VALUE, SECOND_VALUE, count_texts, create_second_stack
+from driftwarden.keep.stack_identifiers import StackIdentifiers
+from driftwarden.secrets.entropy import is_opaque
+
+
+def check_other_stacks(before: Draft, after: Draft, identifiers: StackIdentifiers) -> None:
+    """Raise Refusal if a patch makes an identifier appear in a resource of the second stack."""
+    stack_before = create_second_stack(before)
+    stack_after = create_second_stack(after)
+    for logical_id in after.source.resources:
+        old_texts = count_texts(stack_before, logical_id)
+        new_texts = count_texts(stack_after, logical_id)
+        added_texts = sorted(new_texts.keys() - old_texts.keys())
+
+        _check_exports(identifiers.draft, added_texts)
+        for text in added_texts:
+            _check_already_present(identifiers.find(text), replaced_texts=old_texts - new_texts)
+
+
+def _check_already_present(identifiers: Iterable[Identifier], replaced_texts: Counter[str]) -> None:
+    """Raise Refusal for an identifier that the patch has introduced."""
+    for identifier in identifiers:
+        if identifier.has_declared_name or identifier.is_in(replaced_texts):
+            continue  # The file had this name before the patch.
+        source = ", ".join(list_inputs(identifier.expression))
+        raise Refusal(
+            f"Other stacks of this file would get this stack's value of {source}. "
+            "A reference to it would be ambiguous, circular or not valid in every stack",
+            "Write the expression by hand",
+        )
+
+
+def _check_exports(draft: Draft, texts: Iterable[str]) -> None:
+    """Raise Refusal if a text could contain an export, but the exports cannot be listed."""
+    if not any(_may_contain_export(draft, text) for text in texts):
+        return
+    try:
+        draft.stack.list_exports()
+    except ValueUnavailable as error:
+        raise Refusal("The value could be one that another stack exports", str(error)) from None
+
+
+def _may_contain_export(draft: Draft, text: str) -> bool:
+    if GENERIC_VALUE.fullmatch(text):
+        return False
+    literal_part = SECOND_VALUE.sub("", text)
+    return is_opaque(literal_part) or "Fn::ImportValue" in list_inputs(draft.source.document)

@@ -1,0 +1,93 @@
+"""Find out whether another resource of the new template declares something that was added by hand.
+
+For example, someone adds a rule to a security group, and the new template has a separate
+`AWS::EC2::SecurityGroupIngress` for that rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from enum import Enum, auto
+
+from driftwarden.compare import ComparisonContext
+from driftwarden.compare.children import ChildMatcher
+from driftwarden.compare.foreign_values import check_child
+from driftwarden.compare.split import find_differences
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import SuppressionKind
+from driftwarden.core.model import ForeignResource, OtherStacks, StackRef
+from driftwarden.core.unknown_values import has_unknown
+from driftwarden.keep.changes import ResourceChange
+from driftwarden.resources.spec.sdk_calls import get_lookup_type
+from driftwarden.scan.resource.result import ResourceScanResult
+
+
+class OtherDeclaration(Enum):
+    """Whether another resource declares an added value."""
+
+    NONE = auto()
+    SAME_VALUE = auto()
+    DIFFERENT_VALUE = auto()
+
+
+class WrittenResources(OtherStacks):
+    """Presents the resources that a deployment writes as if another stack declared them.
+
+    A scan already checks whether another stack's resource explains a live value, such as an added ingress
+    rule. This lets `match_other_declaration` use that check for the new template's own resources.
+    """
+
+    def __init__(self, changes: Mapping[str, ResourceChange], ref: StackRef) -> None:
+        self._resources: list[ForeignResource] = []
+        for logical_id, change in changes.items():
+            if change.record is None or change.is_untouched:
+                continue
+            resource = ForeignResource(
+                stack=ref,
+                logical_id=logical_id,
+                resource_type=change.record.resource_type,
+                physical_id=change.record.physical_id,
+                properties=change.record.properties,
+            )
+            self._resources.append(resource)
+
+    def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
+        return (record for record in self._resources if get_lookup_type(record) in type_names)
+
+
+def match_other_declaration(
+    result: ResourceScanResult,
+    difference: Difference,
+    written: WrittenResources,
+    stack_context: ComparisonContext,
+) -> OtherDeclaration:
+    """Compare an added rule, policy or child with the written resource that declares it."""
+    if result.live is None or result.resolved_baseline is None:
+        return OtherDeclaration.NONE
+    context = replace(stack_context, other_stacks=written)
+
+    addition = None
+    if result.children:
+        addition = result.children.additions.get(difference.path)
+    if addition and addition.child:
+        collection = addition.collection
+        child = addition.child
+        matcher = ChildMatcher(collection, result.record, written, context.region)
+        (owner,) = matcher.find_declarations([child])
+        if owner is None:
+            return OtherDeclaration.NONE
+        if not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes:
+            return OtherDeclaration.SAME_VALUE
+        return OtherDeclaration.DIFFERENT_VALUE
+
+    values = result.resolved_baseline.values
+    for item in find_differences(result.record, values, result.live, context, include_foreign=True):
+        if item.path != difference.path:
+            continue
+        # A matching declaration suppresses the difference. One that differs is only named as its owner.
+        if item.suppression and item.suppression.kind is SuppressionKind.OTHER_STACK:
+            return OtherDeclaration.SAME_VALUE
+        if item.owner_stack:
+            return OtherDeclaration.DIFFERENT_VALUE
+    return OtherDeclaration.NONE
