@@ -19,8 +19,8 @@ from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.schema import SchemaPath, Shape
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.tags import is_tag_property
-from driftwarden.resources.spec.types import Prop
 
 WILDCARD: Final = "*"
 _EMPTY_SPEC: Final = Prop()

@@ -20,10 +20,11 @@ from driftwarden.compare.rules import PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.spec.converters import Converter
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import SdkCall
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import CustomWrite, Prop, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, Write, as_is
 
 _READ_OR_REMOVAL: Final = re.compile(
     r"(?:admin|batch)?(?:get|list|describe|delete|remove|untag|detach|revoke|dis)"

@@ -12,8 +12,8 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, list_unread_paths
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.expansion import DefinedChildren
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
-from driftwarden.resources.spec.types import Prop
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

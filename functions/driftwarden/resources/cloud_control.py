@@ -20,7 +20,9 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.converters import tag_list, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.types import Call, CustomWrite, ResourceType, Write
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, Write
 
 SERVICE: Final = "cloudcontrol"
 

@@ -20,10 +20,13 @@ from driftwarden.resources.services.ec2.security_group_rules import (
 from driftwarden.resources.services.ec2.sibling_rules import is_declared_rule
 from driftwarden.resources.services.logs import LOG_GROUP
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, ParentType, Removal
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import NotAddressableError
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 _HANDLER_INPUTS: Final = ("ServiceTimeout", "ServiceToken")
 

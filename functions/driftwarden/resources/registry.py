@@ -18,8 +18,10 @@ from driftwarden.resources import services
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.skipped import WATCHED_CUSTOM_TYPES
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.types import Prop, Recreation, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.writes import Recreation
 
 _MODULE_ALIASES: Final = {
     "certificatemanager": "acm",

@@ -61,7 +61,7 @@ def test_initial_value_is_written_only_if_requested_by_id(
     gate: GateHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # The gate's stack has only queues, so pretend that their default encryption never changed.
-    monkeypatch.setattr("driftwarden.resources.spec.types.Prop.may_start_as", lambda *_: False)
+    monkeypatch.setattr("driftwarden.resources.spec.prop.Prop.may_start_as", lambda *_: False)
     gate.record()
     url, name = gate.queues["Orders"], "SqsManagedSseEnabled"
     gate.harness.sqs.set_queue_attributes(QueueUrl=url, Attributes={name: "false"})

@@ -9,7 +9,8 @@ from typing import Any
 from botocore.model import ListShape, Shape, StructureShape
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.service_models import find_shape, get_operation_model
 
 UNLISTED_IAM_ACTIONS: Mapping[str, str] = {

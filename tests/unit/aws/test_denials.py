@@ -12,7 +12,7 @@ from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_writ
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.errors import wrap_client_error
 from driftwarden.secrets.fetch import SecretSource, _describe_error
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack

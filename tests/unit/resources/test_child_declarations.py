@@ -20,7 +20,8 @@ from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.writes import Write
 from scripts.generate.service_models import find_shape, get_operation_model, load_paginators
 
 PARENTS = [spec for spec in list_types() if isinstance(spec, ParentType)]

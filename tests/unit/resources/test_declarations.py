@@ -13,7 +13,10 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Unset, as_is
+from driftwarden.resources.spec.prop import Prop, Unset
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import as_is
 from scripts.generate.service_models import find_shape, get_operation_model, load_paginators
 from tests.support.resources.declarations import (
     UNLISTED_IAM_ACTIONS,

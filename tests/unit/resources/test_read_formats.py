@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.resources import registry
-from driftwarden.resources.spec.types import Prop
+from driftwarden.resources.spec.prop import Prop
 from scripts.generate.stored_reads import (
     Sample,
     compute_fingerprint,

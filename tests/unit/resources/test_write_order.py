@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.resources.spec.types import Prop, ResourceType, Write
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 PUT, DELETE, UPDATE = Write("PutPolicy"), Write("DeletePolicy"), Write("Update")
 PROPERTIES = {

@@ -19,7 +19,8 @@ from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import CustomWrite, ListWrite, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 from scripts.generate.service_models import find_shape, get_operation_model
 from tests.support.resources.declarations import (
     UNLISTED_IAM_ACTIONS,

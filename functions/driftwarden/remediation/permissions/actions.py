@@ -13,7 +13,9 @@ from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import Call, ResourceType, Write
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 MAX_SESSION_POLICY_CHARS: Final = 2048
 """Plaintext size limit of a session policy (AWS STS API Reference, AssumeRole)."""

@@ -10,8 +10,8 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Prop
 from driftwarden.resources.spec.warnings import RevertWarning
 
 

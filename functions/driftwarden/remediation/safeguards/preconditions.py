@@ -27,7 +27,8 @@ from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import select_reader, select_writer
-from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
 
 _STYLES_THAT_SEND_ALL: Final = frozenset({"whole", "put"})
 """The styles of a `Write` whose request also has the properties that did not drift."""

@@ -14,16 +14,9 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.converters import Converter
-from driftwarden.resources.spec.types import (
-    AnyWrite,
-    CustomWrite,
-    ListWrite,
-    Prop,
-    ResourceType,
-    TagWrite,
-    Write,
-    as_is,
-)
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite, Write, as_is
 
 
 class RequestField(NamedTuple):

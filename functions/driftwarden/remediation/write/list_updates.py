@@ -14,8 +14,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.requests import build_request, serialize_value
 from driftwarden.remediation.write.update import UpdateContext
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import ListWrite, Prop
+from driftwarden.resources.spec.writes import ListWrite
 
 
 def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop) -> list[Callable[[], None]]:

@@ -30,14 +30,9 @@ from driftwarden.remediation.write.declarations import (
 )
 from driftwarden.remediation.write.requests import build_request, serialize_value
 from driftwarden.remediation.write.update import UpdateContext, is_unset
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import (
-    CustomWrite,
-    ListWrite,
-    Prop,
-    TagWrite,
-    Write,
-)
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,7 +39,8 @@ from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
 from driftwarden.resources.spec.tags import is_aws_managed_tag
-from driftwarden.resources.spec.types import AnyWrite, CustomWrite, ListWrite, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Write
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import refresh_main_response
 from driftwarden.secrets.placeholders import find_new_placeholder, find_request_placeholder

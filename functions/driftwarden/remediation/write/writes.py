@@ -29,14 +29,8 @@ from driftwarden.remediation.write.update import UpdateContext, is_unset
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.converters import json_document
-from driftwarden.resources.spec.types import (
-    AnyWrite,
-    CustomWrite,
-    ListWrite,
-    Prop,
-    TagWrite,
-    Write,
-)
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite, Write
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,8 +6,9 @@ import re
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType, build_policy_collection
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.writes import Write
 
 
 def _is_share_policy(share: ResourceState, policy: Child) -> bool:

@@ -1,8 +1,9 @@
 """Comparison rules for AWS::AmazonMQ resources."""
 
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 BROKER = ResourceType(

@@ -25,6 +25,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.identity import DeployedResource
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
     MatchByField,
@@ -35,7 +36,8 @@ from driftwarden.resources.spec.siblings import (
     list_or_empty,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 
 def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> ScalingRangesFinder:

@@ -1,6 +1,7 @@
 """AWS App Mesh."""
 
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET
+from driftwarden.resources.spec.types import ResourceType
 
 _QUERY_PARAMETERS = {
     "Spec.Http2Route.Match.QueryParameters": TERRAFORM_SET,

@@ -1,7 +1,8 @@
 """AWS App Runner."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 _SIZE = Prop(kind=ComparisonKind.UNITS, evidence="InstanceConfiguration reference: the pattern of its values")
 

@@ -1,5 +1,6 @@
 """AWS Audit Manager."""
 
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET
+from driftwarden.resources.spec.types import ResourceType
 
 ASSESSMENT = ResourceType(name="AWS::AuditManager::Assessment", properties={"Roles": TERRAFORM_SET})

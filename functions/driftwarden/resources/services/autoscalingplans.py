@@ -1,6 +1,7 @@
 """AWS Auto Scaling plans."""
 
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET
+from driftwarden.resources.spec.types import ResourceType
 
 SCALING_PLAN = ResourceType(
     name="AWS::AutoScalingPlans::ScalingPlan",

@@ -7,10 +7,12 @@ from typing import Any, Final
 
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_map
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _SERVICE: Final = "bedrock-agentcore-control"
 _NOT_FOUND_CODES = ("ResourceNotFoundException",)

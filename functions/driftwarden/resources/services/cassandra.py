@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _is_table(record: ResourceState, resource: str) -> bool:

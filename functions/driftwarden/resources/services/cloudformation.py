@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import Properties
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _read_no_properties(context: ResourceRead) -> dict[str, Any]:

@@ -9,12 +9,15 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _NOT_FOUND_CODES = ("TrailNotFoundException",)
 _INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"

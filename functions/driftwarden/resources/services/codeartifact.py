@@ -1,7 +1,8 @@
 """AWS CodeArtifact."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 DOMAIN = ResourceType(
     name="AWS::CodeArtifact::Domain",

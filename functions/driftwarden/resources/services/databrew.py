@@ -1,6 +1,7 @@
 """AWS Glue DataBrew."""
 
-from driftwarden.resources.spec.types import ASSUMED_SET, ResourceType
+from driftwarden.resources.spec.prop import ASSUMED_SET
+from driftwarden.resources.spec.types import ResourceType
 
 JOB = ResourceType(
     name="AWS::DataBrew::Job",

@@ -1,7 +1,8 @@
 """AWS DataSync."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 LOCATION_AZURE_BLOB = ResourceType(
     name="AWS::DataSync::LocationAzureBlob",

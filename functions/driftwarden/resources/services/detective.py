@@ -1,7 +1,8 @@
 """Amazon Detective."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 GRAPH = ResourceType(
     name="AWS::Detective::Graph",

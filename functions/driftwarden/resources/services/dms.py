@@ -2,8 +2,9 @@
 
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _ENUMS = {
     "DocDbSettings": "NestingLevel",

@@ -14,7 +14,7 @@ from driftwarden.resources.services.rds.docdb_neptune import (
 )
 from driftwarden.resources.services.rds.modify import CERTIFICATE_WARNING, STORAGE_WARNING, UNSET_REFUSAL
 from driftwarden.resources.spec.converters import drop_empty_result, pick
-from driftwarden.resources.spec.types import Prop
+from driftwarden.resources.spec.prop import Prop
 
 DB_INSTANCE = build_instance_type(
     "AWS::DocDB::DBInstance",

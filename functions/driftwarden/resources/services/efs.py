@@ -20,11 +20,14 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _FILE_SYSTEM_NOT_FOUND = ("FileSystemNotFound",)
 _MOUNT_TARGET_NOT_FOUND = ("MountTargetNotFound",)

@@ -22,11 +22,14 @@ from driftwarden.resources.spec.children import (
     list_call,
 )
 from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, scaled_between
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.value_pairs import pair_sets
+from driftwarden.resources.spec.writes import Write
 
 ACCESS_ENTRY = ResourceType(
     name="AWS::EKS::AccessEntry", properties={"Username": Prop(initial_value=UNKNOWN, evidence=RECORDED)}

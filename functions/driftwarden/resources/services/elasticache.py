@@ -20,7 +20,9 @@ from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.sources import (
@@ -30,9 +32,10 @@ from driftwarden.resources.spec.sources import (
     SCHEMA_DESCRIPTION,
 )
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _CLUSTER_NOT_FOUND = ("CacheClusterNotFound",)
 _SUBNET_GROUP_NOT_FOUND = ("CacheSubnetGroupNotFoundFault",)

@@ -7,10 +7,11 @@ import re
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, is_later_version
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 CONFIGURATION_TEMPLATE = ResourceType(
     name="AWS::ElasticBeanstalk::ConfigurationTemplate",

@@ -7,9 +7,10 @@ from typing import Any
 
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.spec.comparison import KeyedList
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _find_autoscaled_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:

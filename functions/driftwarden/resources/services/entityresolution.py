@@ -1,7 +1,8 @@
 """Comparison rules for AWS::EntityResolution resources."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 _RULES = Prop(
     kind=ComparisonKind.ORDERED, evidence="Entity Resolution User Guide: rules are applied in order"

@@ -1,8 +1,9 @@
 """The schema registry of Amazon EventBridge."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import TERRAFORM
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 SCHEMA = ResourceType(
     name="AWS::EventSchemas::Schema",

@@ -9,10 +9,12 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_list
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _drop_empty_objects(value: Any) -> Any:

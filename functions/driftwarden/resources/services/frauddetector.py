@@ -1,7 +1,8 @@
 """Comparison rules for AWS::FraudDetector resources."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 DETECTOR = ResourceType(
     name="AWS::FraudDetector::Detector",

@@ -1,7 +1,8 @@
 """AWS Global Accelerator."""
 
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 ENDPOINT_GROUP = ResourceType(
     name="AWS::GlobalAccelerator::EndpointGroup",

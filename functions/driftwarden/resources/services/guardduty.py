@@ -17,11 +17,14 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+from driftwarden.resources.spec.writes import Write
 
 _DETECTOR: Final = {"DetectorId": "{id}"}
 _GET_ADMINISTRATOR = Call("GetAdministratorAccount", _DETECTOR, result_path="Administrator")

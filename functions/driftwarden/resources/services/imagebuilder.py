@@ -1,7 +1,8 @@
 """EC2 Image Builder."""
 
+from driftwarden.resources.spec.prop import TERRAFORM_SET
 from driftwarden.resources.spec.sources import LIVE_REVERT
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 DISTRIBUTION = ResourceType(

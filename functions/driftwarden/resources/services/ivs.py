@@ -1,7 +1,8 @@
 """Amazon Interactive Video Service."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 CHANNEL = ResourceType(
     name="AWS::IVS::Channel", properties={"InsecureIngest": Prop(default=False, evidence=SCHEMA_DEFAULT)}

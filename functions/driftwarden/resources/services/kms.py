@@ -21,11 +21,14 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
 
 _NOT_FOUND = ("NotFoundException",)
 _DELETED_ROLE_SESSION = re.compile(r"AROA[A-Z0-9]+:[^:]+")

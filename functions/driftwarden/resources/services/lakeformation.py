@@ -1,7 +1,8 @@
 """AWS Lake Formation."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.types import ResourceType
 
 DATA_LAKE_SETTINGS = ResourceType(
     name="AWS::LakeFormation::DataLakeSettings",

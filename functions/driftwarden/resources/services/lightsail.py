@@ -2,8 +2,9 @@
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 CERTIFICATE = ResourceType(
     name="AWS::Lightsail::Certificate",

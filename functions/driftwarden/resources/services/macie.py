@@ -1,7 +1,8 @@
 """Amazon Macie."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 SESSION = ResourceType(
     name="AWS::Macie::Session", properties={"Status": Prop(default="ENABLED", evidence=SCHEMA_DEFAULT)}

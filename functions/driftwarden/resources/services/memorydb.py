@@ -2,8 +2,9 @@
 
 from driftwarden.resources.services.elasticache import normalize_access_string
 from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 USER = ResourceType(

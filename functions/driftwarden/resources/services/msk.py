@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _is_cluster(record: ResourceState, resource: str) -> bool:

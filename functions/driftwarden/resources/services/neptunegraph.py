@@ -1,7 +1,8 @@
 """Amazon Neptune Analytics."""
 
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 GRAPH = ResourceType(
     name="AWS::NeptuneGraph::Graph",

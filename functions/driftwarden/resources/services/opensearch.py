@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 
 

@@ -8,10 +8,11 @@ from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 

@@ -1,6 +1,7 @@
 """Amazon Route 53 Resolver."""
 
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 RESOLVER_ENDPOINT = ResourceType(
     name="AWS::Route53Resolver::ResolverEndpoint",

@@ -11,9 +11,11 @@ from driftwarden.resources.services.s3 import rules
 from driftwarden.resources.services.s3.bucket_reads import build_bucket_call
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, tag_list, wrap_items
+from driftwarden.resources.spec.prop import ASSUMED_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import ASSUMED_SET, Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 
 def _build_bucket_arn(context: ResourceRead) -> Any:

@@ -8,11 +8,13 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.converters import map_items, pick, wrap_in
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _NOT_FOUND: Final = ("NotFoundException",)
 _NAMESPACE_PARTS: Final = 2

@@ -12,11 +12,14 @@ from driftwarden.resources.spec.dependencies import Dependency, only_with
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.writes import Write
 
 _DEFAULT_GROUP = "default"
 

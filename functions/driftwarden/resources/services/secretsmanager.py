@@ -13,11 +13,14 @@ from driftwarden.resources.spec.converters import map_items, non_empty, pick, ta
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import RECORDED, TERRAFORM
-from driftwarden.resources.spec.types import Call, ListWrite, Prop, Recreation, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, removes_keyed_elements
+from driftwarden.resources.spec.writes import ListWrite, Recreation, TagWrite, Write
 
 
 def _check_replica_keys_unchanged(update: ResourceUpdate) -> None:

@@ -1,8 +1,9 @@
 """AWS Security Hub."""
 
 from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 HUB = ResourceType(
     name="AWS::SecurityHub::Hub",

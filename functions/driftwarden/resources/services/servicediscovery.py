@@ -7,9 +7,11 @@ from typing import Any, Final
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import DOMAIN_NAMES
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _NAMESPACE_NOT_FOUND = ("NamespaceNotFound",)
 _SERVICE_NOT_FOUND = ("ServiceNotFound",)

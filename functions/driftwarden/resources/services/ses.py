@@ -9,9 +9,12 @@ from driftwarden.resources.spec.children import (
     parse_policy,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 CONFIGURATION_SET_EVENT_DESTINATION = ResourceType(
     name="AWS::SES::ConfigurationSetEventDestination",

@@ -20,21 +20,15 @@ from driftwarden.resources.spec.policy_targets import (
     is_skipped_target,
     record_copies,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import (
-    Call,
-    CustomWrite,
-    Prop,
-    Recreation,
-    ResourceType,
-    TagWrite,
-    Write,
-    as_is,
-)
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
+from driftwarden.resources.spec.writes import CustomWrite, Recreation, TagWrite, Write, as_is
 
 _NOT_FOUND = (
     "AWS.SimpleQueueService.NonExistentQueue",

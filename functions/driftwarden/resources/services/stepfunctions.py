@@ -13,11 +13,14 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
 from driftwarden.resources.spec.identity import id_after
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.writes import TagWrite, Write
 
 _ALL_STREAMS: Final = ":*"
 

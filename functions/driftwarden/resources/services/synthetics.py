@@ -1,8 +1,9 @@
 """Amazon CloudWatch Synthetics."""
 
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 CANARY = ResourceType(
     name="AWS::Synthetics::Canary",

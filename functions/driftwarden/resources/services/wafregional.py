@@ -1,6 +1,7 @@
 """AWS WAF Classic, regional."""
 
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET
+from driftwarden.resources.spec.types import ResourceType
 
 BYTE_MATCH_SET = ResourceType(
     name="AWS::WAFRegional::ByteMatchSet", properties={"ByteMatchTuples": TERRAFORM_SET}

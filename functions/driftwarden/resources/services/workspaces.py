@@ -1,7 +1,8 @@
 """Amazon WorkSpaces."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.types import ResourceType
 
 IP_GROUP = ResourceType(name="AWS::WorkSpaces::WorkspaceIpGroup", properties={"UserRules": TERRAFORM_SET})
 

@@ -19,8 +19,10 @@ from typing import Any, Protocol, TypeAlias
 
 from driftwarden.core.model import Properties, ResourceState, SeverityLevel
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 Child: TypeAlias = Mapping[str, Any]
 """One child in the shape of the service's list response."""

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.siblings import SiblingLookup
 
 if TYPE_CHECKING:
     from driftwarden.resources.spec.children import Child, ChildRead
-    from driftwarden.resources.spec.types import Call
+    from driftwarden.resources.spec.reads import Call
 
 
 class ExpansionInput(Protocol):

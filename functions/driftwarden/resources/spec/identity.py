@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
 if TYPE_CHECKING:
-    from driftwarden.resources.spec.types import Call
+    from driftwarden.resources.spec.reads import Call
 
 _ID_FORMS: Final = {
     "arn": re.compile(r"arn:[^|]*"),

@@ -7,9 +7,9 @@ from typing import Any
 
 from driftwarden.resources.schema import Shape, get_schema
 from driftwarden.resources.spec.converters import iso_time
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import mapping_or_empty
-from driftwarden.resources.spec.types import Prop
 
 
 def build_object_reader(name: str) -> Prop:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 
 
 def build_tags_call(

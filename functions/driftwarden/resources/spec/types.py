@@ -1,7 +1,6 @@
 """Declare how a resource type is read, compared and written.
 
-Declarations also import `Prop`, `Call` and the writes from here. `prop.py` has an example of how to choose
-among `empty`, `default`, `initial_value`, `unset` and `implied`.
+Its properties are declared with `prop.py`, its read calls with `reads.py`, and its writes with `writes.py`.
 
 Paths are dotted, with a number for a list index (`Vpcs.0`). They start in the response of the type's main
 call, unless the first segment is one of:
@@ -33,36 +32,11 @@ from driftwarden.resources.spec.expansion import DefinedChildren, Expansion
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern
 from driftwarden.resources.spec.logged_values import LoggedValue
-from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop, Unset
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.writes import (
-    AnyWrite,
-    CustomWrite,
-    ListWrite,
-    Recreation,
-    TagWrite,
-    Write,
-    as_is,
-    order_writes,
-)
-
-__all__ = [
-    "ASSUMED_SET",
-    "TERRAFORM_SET",
-    "AnyWrite",
-    "Call",
-    "CustomWrite",
-    "ListWrite",
-    "Prop",
-    "Recreation",
-    "ResourceType",
-    "TagWrite",
-    "Unset",
-    "Write",
-    "as_is",
-]
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Recreation, order_writes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,7 +12,8 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
 
 if TYPE_CHECKING:
-    from driftwarden.resources.spec.types import Call, Prop
+    from driftwarden.resources.spec.prop import Prop
+    from driftwarden.resources.spec.reads import Call
 
 
 def as_is(value: Any) -> Any:

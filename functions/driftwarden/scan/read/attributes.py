@@ -9,8 +9,9 @@ from driftwarden.core.errors import ResourceMissing, ValueUnavailable
 from driftwarden.core.model import ABSENT, DeletedResource, LiveResource, ReadFailure, ResourceState
 from driftwarden.resources.registry import get_declaration, select_reader
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import run_read
 from driftwarden.scan.read.context import ReadContext

@@ -20,12 +20,13 @@ from driftwarden.aws.error_codes import (
 )
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import (
     InconsistentNotFoundError,
     ResourceDeletedError,
     get_path,
 )
-from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.errors import wrap_botocore_error, wrap_client_error
 

@@ -24,8 +24,8 @@ from driftwarden.resources.spec.children import (
     ParentType,
     parse_resource_name,
 )
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call
 from driftwarden.scan.read.context import ReadContext
 
 log = logging.getLogger(__name__)

@@ -23,13 +23,15 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.deletion import is_deleted_status
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
     NotAddressableError,
     ResourceDeletedError,
     get_path,
 )
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.calls import ALL_LISTS
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.unmodeled import mark_unmodeled_fields

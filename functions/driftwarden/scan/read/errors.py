@@ -21,7 +21,7 @@ from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.quotas import DeadlineExceededError
 
 

@@ -27,7 +27,8 @@ from driftwarden.aws import clients as clients_module
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, ResourceState
 from driftwarden.resources import registry
-from driftwarden.resources.spec.types import Call, ResourceType
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter

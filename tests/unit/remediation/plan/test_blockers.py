@@ -18,7 +18,7 @@ from driftwarden.remediation.safeguards.declared_warnings import list_data_losse
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
-from driftwarden.resources.spec.types import Prop
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.warnings import RevertWarning
 from driftwarden.resources.spec.writes import CustomWrite
 from tests.support.scanners import make_record, make_scanner

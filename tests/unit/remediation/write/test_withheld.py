@@ -19,8 +19,10 @@ from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.spec import protocols
 from driftwarden.resources.spec.converters import tag_map
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
-from driftwarden.resources.spec.types import CustomWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadContext

@@ -12,8 +12,11 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.declarations import find_unwritable_reason
 from driftwarden.resources.spec.converters import number
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 from tests.support.reverts.stubs import Requests, RunUpdate
 
 URL = "https://queue"

@@ -17,8 +17,10 @@ from driftwarden.resources.services.apigateway.shared import (
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
 

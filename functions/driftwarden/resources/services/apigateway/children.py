@@ -17,8 +17,9 @@ from driftwarden.resources.spec.children import (
     list_call,
 )
 from driftwarden.resources.spec.expansion import is_defined_in
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.value_pairs import pair_fields
+from driftwarden.resources.spec.writes import Write
 
 _API: Final = {"restApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/restapis/{id}"

@@ -30,9 +30,10 @@ from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import capitalize_keys
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
 from driftwarden.resources.spec.follow_ups import find_referrers
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.tags import is_aws_managed_tag
-from driftwarden.resources.spec.types import Call, Prop
 
 _TYPE_NAME: Final = "AWS::ApiGateway::Deployment"
 _GET_STAGE = Call("GetStage", {"restApiId": REST_API})

@@ -18,11 +18,14 @@ from driftwarden.resources.services.apigateway.integration import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import CDKD_PROVIDER, ERROR_MESSAGE, SCHEMA_DESCRIPTION, UNDOCUMENTED
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import as_is
 
 _WITH_AUTHORIZER: Final = frozenset({"CUSTOM", "COGNITO_USER_POOLS"})
 

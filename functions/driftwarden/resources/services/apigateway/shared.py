@@ -9,7 +9,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers, get_text
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.types import Write
+from driftwarden.resources.spec.writes import Write
 
 NOT_FOUND_CODES: Final = ("NotFoundException",)
 REST_API: Final = "{props.RestApiId}"

@@ -28,10 +28,12 @@ from driftwarden.resources.spec.converters import (
     to_camel_case,
     to_request_value,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.writes import TagWrite, Write
 
 
 def _read_method_settings(context: ResourceRead) -> Any:

@@ -23,12 +23,15 @@ from driftwarden.resources.spec.dependencies import Dependency
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.sources import ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 
 def _read_deployment_id(context: ResourceRead) -> Any:

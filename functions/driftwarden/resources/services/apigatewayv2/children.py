@@ -14,8 +14,8 @@ from driftwarden.resources.spec.children import (
     list_call,
 )
 from driftwarden.resources.spec.expansion import is_defined_in
-from driftwarden.resources.spec.types import Write
 from driftwarden.resources.spec.value_pairs import pair_fields
+from driftwarden.resources.spec.writes import Write
 
 _API: Final = {"ApiId": "{id}"}
 _ARN: Final = "arn:{partition}:apigateway:{region}::/apis/{id}"

@@ -15,11 +15,14 @@ from driftwarden.resources.services.apigatewayv2.shared import (
 )
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.identity import id_after
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.writes import CustomWrite, Write, as_is
 
 
 def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:

@@ -30,10 +30,13 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
 
 NOT_FOUND_CODES = ("NotFoundException",)
 

@@ -14,8 +14,10 @@ from driftwarden.resources.spec.converters import (
     non_empty,
 )
 from driftwarden.resources.spec.expansion import expand_s3_object
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 

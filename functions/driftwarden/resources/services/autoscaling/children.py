@@ -18,7 +18,7 @@ from driftwarden.resources.spec.children import (
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Write
+from driftwarden.resources.spec.writes import Write
 
 _GROUP: Final = {"AutoScalingGroupName": "{id}"}
 _ARNS: Final = (build_arn_template("autoscaling", "autoScalingGroup:*:autoScalingGroupName/{id}"),)

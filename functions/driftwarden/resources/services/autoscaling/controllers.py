@@ -15,6 +15,7 @@ from driftwarden.resources.spec.controllers import (
     get_setting,
     is_later_version,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
     MatchByField,
@@ -25,7 +26,7 @@ from driftwarden.resources.spec.siblings import (
     refers_to,
 )
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _CODEDEPLOY_HOOK_PREFIX: Final = "CodeDeploy-managed-automatic-"
 _ECS_DRAINING_HOOK: Final = "ecs-managed-draining-termination-hook"

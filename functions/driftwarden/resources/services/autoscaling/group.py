@@ -30,9 +30,10 @@ from driftwarden.resources.spec.converters import map_items, non_empty, pick, so
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import Call, CustomWrite, ListWrite, Prop, Write
 from driftwarden.resources.spec.warnings import (
     CARRIES_TRAFFIC,
     RevertWarning,
@@ -40,6 +41,7 @@ from driftwarden.resources.spec.warnings import (
     decreases,
     removes_elements,
 )
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, Write
 
 _NOT_FOUND_CODES = ("ValidationError: AutoScalingGroup name not found",)
 

@@ -1,6 +1,7 @@
 """Warm pools of Auto Scaling groups."""
 
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 
 WARM_POOL = ResourceType(
     name="AWS::AutoScaling::WarmPool",

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     to_request_value,
 )
-from driftwarden.resources.spec.types import as_is
+from driftwarden.resources.spec.writes import as_is
 
 
 def _unwrap_items(item: ConvertFunction = as_is, *, enabled: bool = False) -> Converter:

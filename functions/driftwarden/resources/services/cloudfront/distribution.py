@@ -16,13 +16,16 @@ from driftwarden.resources.services.cloudfront.dependencies import (
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, pick, to_request_value
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.sources import CDKD_READER, DOMAIN_NAMES, LIVE_REVERT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _NOT_FOUND_CODES = ("NoSuchDistribution",)
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from driftwarden.resources.spec.dependencies import Dependency, only_with
-from driftwarden.resources.spec.types import TERRAFORM_SET, ResourceType
+from driftwarden.resources.spec.prop import TERRAFORM_SET
+from driftwarden.resources.spec.types import ResourceType
 
 REALTIME_LOG_CONFIG = ResourceType(
     name="AWS::CloudFront::RealtimeLogConfig", properties={"Fields": TERRAFORM_SET}

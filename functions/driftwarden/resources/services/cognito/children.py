@@ -13,8 +13,9 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.writes import Write
 
 POOL_ID: Final = {"UserPoolId": "{id}"}
 _POOL_ARNS = (build_arn_template("cognito-idp", "userpool/{id}"),)

@@ -9,8 +9,9 @@ from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.services.cognito.dependencies import CLIENT_DEPENDENCIES, resolve_validity_units
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, RECORDED
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
 USER_POOL_RESOURCE_SERVER = ResourceType(

@@ -23,13 +23,15 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, mapping_or_empty, refers_to
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, TagWrite, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import TagWrite, Write
 
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
 

@@ -11,10 +11,11 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateNotSupported
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import CustomWrite, Prop, Write
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import CustomWrite, Write
 
 _READY_STATUSES: Final = (None, "ACTIVE")
 _PENDING_ENCRYPTION_STATUSES: Final = ("ENABLING", "DISABLING", "UPDATING")

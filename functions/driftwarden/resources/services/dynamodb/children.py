@@ -19,10 +19,11 @@ from driftwarden.resources.spec.children import (
     parse_policy,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.writes import Write
 
 _TABLE_ARN: Final = build_arn_template("dynamodb", "table/{name}")
 _GET_POLICY = Call(

@@ -30,12 +30,14 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import non_empty, pick, tag_list
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, ResourceDeletedError, get_path
 from driftwarden.resources.spec.sources import BUG_REPORT, NOT_IN_RESPONSE, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import CustomWrite
 
 _NO_SCALING = ("ObjectNotFoundException",)
 

@@ -22,12 +22,14 @@ from driftwarden.resources.spec.iam_actions import (
     KEY_GRANT,
 )
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import collect_identifiers, mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, TagWrite, Write, as_is
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, removes_keyed_elements
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 _provisioned = pick("ReadCapacityUnits", "WriteCapacityUnits")
 _on_demand = pick("MaxReadRequestUnits", "MaxWriteRequestUnits")

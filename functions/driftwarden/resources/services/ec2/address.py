@@ -10,8 +10,11 @@ from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 
 def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:

@@ -19,10 +19,11 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import normalize_cidr
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Write
 from driftwarden.resources.spec.value_pairs import pair_fields
+from driftwarden.resources.spec.writes import Write
 
 _ANYWHERE: Final = ("0.0.0.0/0", "::/0")
 DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")

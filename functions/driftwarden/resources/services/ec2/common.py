@@ -9,7 +9,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.types import TagWrite
+from driftwarden.resources.spec.writes import TagWrite
 
 _MAX_FILTER_VALUES: Final = 200
 """Maximum values per filter (EC2 API reference, "Filtering")."""

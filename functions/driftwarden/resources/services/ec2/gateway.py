@@ -10,9 +10,12 @@ from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import CDKD_READER, TERRAFORM
-from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Recreation, Write
 
 _INTERNET_GATEWAY_NOT_FOUND_CODES = ("InvalidInternetGatewayID.NotFound",)
 _INTERNET_GATEWAYS = build_id_batch("InternetGateways", "InternetGatewayId", "internet-gateway-id", "{id.0}")

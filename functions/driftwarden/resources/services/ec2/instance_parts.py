@@ -8,8 +8,8 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.converters import map_items, pick, pluck, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call
 
 _pick_volume_fields = pick(
     "VolumeType", "Iops", "Throughput", "Encrypted", "KmsKeyId", "SnapshotId", VolumeSize="Size"

@@ -9,8 +9,10 @@ from driftwarden.resources.services.ec2.children import NETWORK_ACL_CHILDREN
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import number, tag_list
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
 
 _NOT_FOUND_CODES = ("InvalidNetworkAclID.NotFound",)
 

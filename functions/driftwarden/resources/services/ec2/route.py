@@ -14,9 +14,12 @@ from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import normalize_cidr, tag_list
 from driftwarden.resources.spec.dependencies import follows, mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Recreation, Write
 
 _ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
 

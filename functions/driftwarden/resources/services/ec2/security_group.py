@@ -33,15 +33,18 @@ from driftwarden.resources.services.ec2.sibling_rules import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, normalize_ip_protocol, tag_list
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.siblings import (
     list_or_empty,
 )
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
+from driftwarden.resources.spec.writes import CustomWrite, Write
 
 _NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 
 
 def _get_group_id(group: DeployedResource) -> str:

@@ -18,6 +18,8 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import (
     OwnedElementsFinder,
     SiblingLookup,
@@ -26,8 +28,9 @@ from driftwarden.resources.spec.siblings import (
 )
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
+from driftwarden.resources.spec.writes import Write
 
 _CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})

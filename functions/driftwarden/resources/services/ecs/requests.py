@@ -10,7 +10,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import capitalize_keys
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.types import TagWrite
+from driftwarden.resources.spec.writes import TagWrite
 
 
 def split_id(context: ResourceRead) -> list[str]:

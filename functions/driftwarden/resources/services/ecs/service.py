@@ -24,16 +24,19 @@ from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wra
 from driftwarden.resources.spec.follow_ups import FollowUp, get_text
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import (
     ALL_ELEMENTS,
     SiblingLookup,
     collect_identifiers,
 )
 from driftwarden.resources.spec.sources import BUG_REPORT, LIVE_REVERT, SCHEMA_DESCRIPTION, TERRAFORM
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
+from driftwarden.resources.spec.writes import Write
 
 
 def _get_cluster(context: ResourceRead) -> str:

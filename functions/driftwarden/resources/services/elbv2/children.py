@@ -12,10 +12,11 @@ from driftwarden.resources.spec.children import (
     ValuePairs,
     list_call,
 )
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import Call, Write
 from driftwarden.resources.spec.value_pairs import pair_sets
+from driftwarden.resources.spec.writes import Write
 
 _LIST_RULES = Call(
     "DescribeRules",

@@ -23,7 +23,9 @@ from driftwarden.resources.spec.converters import (
     pick,
     tag_list,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, mapping_or_empty, refers_to
 from driftwarden.resources.spec.sources import (
@@ -33,8 +35,9 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
     UNDOCUMENTED,
 )
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, differs_outside
+from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
 
 def _build_list_call(kind: str, result_key: str, when: Callable[[ResourceRead], bool]) -> Call:

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.converters import (
     pick,
 )
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
-from driftwarden.resources.spec.types import as_is
+from driftwarden.resources.spec.writes import as_is
 
 _PLACEMENT: Final = pick(
     "Ec2KeyName",

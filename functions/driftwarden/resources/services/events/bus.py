@@ -27,6 +27,8 @@ from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import refers_to
 from driftwarden.resources.spec.sources import (
@@ -35,9 +37,10 @@ from driftwarden.resources.spec.sources import (
     RECORDED,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.value_pairs import pair_grant, pair_sets
+from driftwarden.resources.spec.writes import TagWrite, Write
 
 # UpdateEventBus resets omitted fields to their defaults.
 _BUS = Write("UpdateEventBus", {"Name": "{id}"}, style="whole")

@@ -20,21 +20,16 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.identity import DeployedResource, id_after
 from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import (
     SCHEMA_DESCRIPTION,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import (
-    TERRAFORM_SET,
-    Call,
-    ListWrite,
-    Prop,
-    ResourceType,
-    TagWrite,
-    Write,
-)
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_keyed_elements
+from driftwarden.resources.spec.writes import ListWrite, TagWrite, Write
 
 NOT_FOUND_CODES = ("ResourceNotFoundException",)
 _DEFAULT_BUS = "default"

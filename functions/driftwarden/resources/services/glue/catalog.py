@@ -12,10 +12,13 @@ from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write, as_is
 
 
 def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:

@@ -17,9 +17,11 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     tag_list,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 
 WORKFLOW = ResourceType(

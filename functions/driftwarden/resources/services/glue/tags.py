@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from driftwarden.core.arns import get_arn_partition
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_tags_call
-from driftwarden.resources.spec.types import Call
 
 NOT_FOUND: Final = ("EntityNotFoundException",)
 

@@ -13,8 +13,9 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.writes import Write
 
 _USER: Final = {"UserName": "{id}"}
 _ARNS: Final = ("arn:{partition}:iam::{account}:user/{id}", "arn:{partition}:iam::{account}:user/*/{id}")

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 
 NOT_FOUND: Final = ("NoSuchEntity",)
 """In a secondary call, this code means that the property is absent, not that the resource is deleted."""

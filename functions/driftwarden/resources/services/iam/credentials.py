@@ -9,10 +9,13 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.iam.common import NOT_FOUND
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pluck
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import CustomWrite, Write
 
 
 def _set_role(update: ResourceUpdate) -> None:

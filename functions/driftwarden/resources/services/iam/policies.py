@@ -17,25 +17,18 @@ from driftwarden.resources.services.iam.siblings import build_attachment_finder
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
 from driftwarden.resources.spec.policy_targets import format_target, is_skipped_target, record_copies
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import (
     EmptyResponseError,
     NotAddressableError,
     ResourceDeletedError,
 )
 from driftwarden.resources.spec.sources import RECORDED
-from driftwarden.resources.spec.types import (
-    AnyWrite,
-    Call,
-    CustomWrite,
-    ListWrite,
-    Prop,
-    Recreation,
-    ResourceType,
-    TagWrite,
-    Write,
-)
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Recreation, TagWrite, Write
 
 _KINDS: Final = ("Role", "Group", "User")
 

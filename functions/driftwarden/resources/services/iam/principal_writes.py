@@ -8,7 +8,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.resources.services.iam.common import NOT_FOUND, get_sibling_policy_names
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.types import CustomWrite, ListWrite
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite
 
 _LIMIT_EXCEEDED = "LimitExceeded"
 

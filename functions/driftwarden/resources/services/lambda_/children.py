@@ -21,9 +21,10 @@ from driftwarden.resources.spec.children import (
     parse_statements,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, Write
 from driftwarden.resources.spec.value_pairs import pair_fields, pair_grant, pair_sets
+from driftwarden.resources.spec.writes import Write
 
 _LATEST: Final = "$LATEST"
 _FUNCTION: Final = {"FunctionName": "{name}"}

@@ -19,12 +19,15 @@ from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
 )
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import TERRAFORM_SET, Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _SERVICE_IN_ARN: Final = 2
 _SOURCES_WITH_RESPONSE_TYPES: Final = frozenset({"sqs", "kinesis", "dynamodb"})

@@ -29,7 +29,9 @@ from driftwarden.resources.spec.iam_actions import (
     VPC_LOOKUPS,
 )
 from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, get_path
 from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
@@ -38,9 +40,10 @@ from driftwarden.resources.spec.sources import (
     UNDOCUMENTED,
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, TagWrite, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
+from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 _NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualStack": False}

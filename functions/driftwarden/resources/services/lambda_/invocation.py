@@ -13,13 +13,16 @@ from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.converters import pick_with_defaults
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
 from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import Recreation, Write, as_is
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 

@@ -14,12 +14,15 @@ from driftwarden.resources.spec.children import Child, ChildCollection, ChildRea
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
+from driftwarden.resources.spec.writes import CustomWrite, as_is
 
 _MODIFY: Final = modify.build_write("DBCluster")
 _MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBCluster")

@@ -10,9 +10,11 @@ from driftwarden.resources.services.rds import common, maintenance, modify
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
-from driftwarden.resources.spec.types import Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import as_is
 
 MODIFY_INSTANCE: Final = modify.build_write("DBInstance")
 MODIFY_INSTANCE_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance")

@@ -28,12 +28,14 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
 )
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DEFAULT, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
+from driftwarden.resources.spec.writes import as_is
 
 _SOURCES: Final = (
     "DBClusterSnapshotIdentifier",

@@ -20,9 +20,10 @@ from driftwarden.resources.spec.controllers import (
     get_setting,
     is_automatic_upgrade,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import BUG_REPORT, UNDOCUMENTED
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.types import ResourceType
 
 _CLUSTER_ARN: Final = re.compile(r"arn:[^:]+:rds:(?P<region>[^:]+):[^:]+:cluster:(?P<name>.+)")
 

@@ -8,8 +8,8 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.dependencies import add_required_fields
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.types import ListWrite, Prop, Write
 from driftwarden.resources.spec.warnings import (
     RevertWarning,
     becomes,
@@ -18,6 +18,7 @@ from driftwarden.resources.spec.warnings import (
     downgrades,
     removes_elements,
 )
+from driftwarden.resources.spec.writes import ListWrite, Write
 
 
 def build_write(kind: str, check: Callable[[ResourceUpdate], None] | None = None) -> Write:

@@ -10,9 +10,12 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.common import build_tag_writes, build_tags_call
 from driftwarden.resources.spec.converters import pluck, tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
+from driftwarden.resources.spec.writes import Write
 
 _PROXY_NOT_FOUND = ("DBProxyNotFoundFault",)
 _PROXY_ENDPOINT_NOT_FOUND = ("DBProxyEndpointNotFoundFault",)

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import Write
+from driftwarden.resources.spec.writes import Write
 
 _LIST_RECORDS = list_call("ListResourceRecordSets", {"HostedZoneId": "{name}"}, "ResourceRecordSets")
 _POINTER_TYPES: Final = frozenset({"A", "AAAA", "CNAME", "MX", "NS"})

@@ -17,11 +17,14 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, pluck
 from driftwarden.resources.spec.dependencies import excluded_by
 from driftwarden.resources.spec.identity import DeployedResource
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, CustomWrite, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import CustomWrite, Write
 
 _REROUTES: Final = "DNS responses change, which may reroute clients"
 _MAX_ITEMS: Final = "5"

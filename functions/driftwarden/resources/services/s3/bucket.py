@@ -23,6 +23,7 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
     wrap_items,
 )
+from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.sources import (
     BUG_REPORT,
     CDKD_READER,
@@ -31,9 +32,10 @@ from driftwarden.resources.spec.sources import (
     TERRAFORM,
 )
 from driftwarden.resources.spec.tagging_api import build_tag_batch
-from driftwarden.resources.spec.types import TERRAFORM_SET, Prop, ResourceType, as_is
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, becomes
+from driftwarden.resources.spec.writes import as_is
 
 _NOTHING_BLOCKED: Final = {
     "BlockPublicAcls": False,

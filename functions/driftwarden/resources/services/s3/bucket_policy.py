@@ -13,9 +13,12 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.s3.log_delivery import resolve_log_delivery
 from driftwarden.resources.spec.converters import json_document
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.types import Call, Prop, Recreation, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Recreation, Write
 
 _ORIGIN_ACCESS_IDENTITY: Final = re.compile(
     r"arn:aws[a-z-]*:iam::cloudfront:user/CloudFront Origin Access Identity (\w+)"

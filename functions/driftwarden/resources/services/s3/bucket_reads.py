@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
-from driftwarden.resources.spec.types import Call
+from driftwarden.resources.spec.reads import Call
 
 _UNSUPPORTED_CODES: Final = (
     "MethodNotAllowed",

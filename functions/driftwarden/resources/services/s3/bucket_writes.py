@@ -22,7 +22,7 @@ from driftwarden.resources.spec.dependencies import excluded_by, mutually_exclus
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.types import AnyWrite, CustomWrite, Write
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
 _FILTER_WRAPPER: Final = "And"

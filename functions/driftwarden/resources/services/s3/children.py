@@ -15,9 +15,10 @@ from driftwarden.resources.spec.children import (
     build_policy_collection,
 )
 from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.resources.spec.types import Call, Write
+from driftwarden.resources.spec.writes import Write
 
 _GET_ACL = Call(
     "GetBucketAcl",

@@ -13,9 +13,12 @@ from driftwarden.resources.spec.converters import (
     non_empty,
 )
 from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.types import Call, Prop, ResourceType, Write
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.writes import Write
 
 
 def _get_confirmed_arn(context: ResourceRead) -> object:

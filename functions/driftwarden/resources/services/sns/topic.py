@@ -29,22 +29,16 @@ from driftwarden.resources.spec.policy_targets import (
     is_skipped_target,
     record_copies,
 )
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import (
-    Call,
-    CustomWrite,
-    Prop,
-    Recreation,
-    ResourceType,
-    TagWrite,
-    Write,
-    as_is,
-)
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
+from driftwarden.resources.spec.writes import CustomWrite, Recreation, TagWrite, Write, as_is
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
 

@@ -13,7 +13,8 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path
 from driftwarden.core.property_paths import get_value, iter_fields, overlaps
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.logged_values import LoggedValue
-from driftwarden.resources.spec.types import Prop, ResourceType
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite
 from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
 from driftwarden.scan.cloudtrail.event_history import Record
