@@ -12,7 +12,8 @@ from enum import Enum, auto
 from functools import partial
 from pathlib import Path
 
-from driftwarden.aws.clients import MAX_CONNECTIONS, Clients
+from driftwarden.aws.client_config import MAX_CONNECTIONS
+from driftwarden.aws.clients import Clients
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT, REPORTS_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound
 from driftwarden.core.model import SourceKind, StackId

@@ -1,12 +1,4 @@
-"""AWS clients, created lazily and cached per service, region and retry policy.
-
-A client's "purpose" selects its attempts and timeouts:
-    read: Requests that are safe to retry.
-    write: Requests that must be sent only once.
-    identity: STS requests that identify the caller or assume a role.
-    call: Synchronous Lambda invocations.
-    probe: Requests to an endpoint that may be unreachable.
-"""
+"""AWS clients, created lazily and cached per service, region and retry policy."""
 
 from __future__ import annotations
 
@@ -20,6 +12,7 @@ from collections import Counter
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, overload
 
+from driftwarden.aws.client_config import ClientKind, build_config
 from driftwarden.aws.error_codes import THROTTLING_CODES, describe_credential_error
 from driftwarden.aws.file_limit import is_file_limit_low
 from driftwarden.aws.tls import share_tls_context
@@ -27,7 +20,6 @@ from driftwarden.core.errors import ConfigurationError, CredentialsError, Driftw
 
 if TYPE_CHECKING:
     from boto3 import Session
-    from botocore.config import Config
     from mypy_boto3_cloudtrail import CloudTrailClient
     from mypy_boto3_kms import KMSClient
     from mypy_boto3_lambda import LambdaClient
@@ -37,17 +29,8 @@ if TYPE_CHECKING:
     from mypy_boto3_stepfunctions import SFNClient
     from mypy_boto3_sts import STSClient
 
-MAX_CONNECTIONS = 32
-"""One per thread that may share a client; a smaller pool would discard connections."""
-
 EXTERNAL_ID_ENV_VAR = "DRIFTWARDEN_EXTERNAL_ID"
 """Environment variable with the optional external id for sts:AssumeRole."""
-
-_MAX_ATTEMPTS = {"read": 10, "write": 1, "identity": 4, "call": 1, "probe": 2}
-"""By client purpose. The identity call comes first, so it fails fast if AWS is unreachable."""
-_TIMEOUTS = {"call": (5, 900), "probe": (2, 3)}
-"""Seconds to connect and to read, by client purpose."""
-_DEFAULT_TIMEOUTS = (5, 30)
 
 
 class _Role(NamedTuple):
@@ -74,7 +57,7 @@ class Clients:
         self._region = region
         self._profile = profile
         self._role: _Role | None = None
-        self._clients: dict[tuple[str, str, str], Any] = {}
+        self._clients: dict[tuple[ClientKind, str, str], Any] = {}
         self._paginators: dict[tuple[str, str, str], Any] = {}
         self._throttle_counts: Counter[tuple[str, str, str]] = Counter()
         self._cached_session: Session | None = None
@@ -102,7 +85,7 @@ class Clients:
     def retrying_client(self, service: str, region: str | None = None) -> Any: ...
     def retrying_client(self, service: str, region: str | None = None) -> Any:
         """Return a client for requests that are safe to retry (standard mode, ten attempts)."""
-        return self._get_client("read", service, region or self.region)
+        return self._get_client(ClientKind.RETRYING, service, region or self.region)
 
     @overload
     def single_attempt_client(self, service: Literal["s3"], region: str | None = None) -> S3Client: ...
@@ -114,16 +97,16 @@ class Clients:
     def single_attempt_client(self, service: str, region: str | None = None) -> Any: ...
     def single_attempt_client(self, service: str, region: str | None = None) -> Any:
         """Return a client that never retries, for writes that may not be idempotent."""
-        return self._get_client("write", service, region or self.region)
+        return self._get_client(ClientKind.SINGLE_ATTEMPT, service, region or self.region)
 
     def long_running_lambda_client(self) -> LambdaClient:
         """Return a client for synchronous invocations (one attempt, 900-second timeout)."""
-        client: LambdaClient = self._get_client("call", "lambda", self.region)
+        client: LambdaClient = self._get_client(ClientKind.LONG_RUNNING, "lambda", self.region)
         return client
 
     def probe_client(self, service: str, region: str | None = None) -> Any:
         """Return a client with short timeouts and two attempts, for an endpoint that may be unreachable."""
-        return self._get_client("probe", service, region or self.region)
+        return self._get_client(ClientKind.PROBE, service, region or self.region)
 
     def for_region(self, region: str) -> Clients:
         """Return clients with another default region. They share these credentials and connections."""
@@ -151,19 +134,23 @@ class Clients:
             session_name: Role session name, shown in CloudTrail.
             timeout: As for the constructor.
         """
-        if not role_arn and timeout == math.inf:
-            return self
-        other = Clients(region=self._region, profile=self._profile, timeout=timeout)
         if not role_arn:
-            other._cached_session = self._session
-            other._lock = self._lock
-            return other
+            return self._with_timeout(timeout)
+        other = Clients(region=self._region, profile=self._profile, timeout=timeout)
         options = {
             "RoleSessionName": session_name,
             "Policy": session_policy,
             "ExternalId": os.environ.get(EXTERNAL_ID_ENV_VAR),
         }
         other._role = _Role(self, role_arn, {name: value for name, value in options.items() if value})
+        return other
+
+    def _with_timeout(self, timeout: float) -> Clients:
+        if timeout == math.inf:
+            return self
+        other = Clients(region=self._region, profile=self._profile, timeout=timeout)
+        other._cached_session = self._session
+        other._lock = self._lock
         return other
 
     def close_connections(self) -> None:
@@ -244,7 +231,7 @@ class Clients:
         from botocore.exceptions import BotoCoreError, ClientError
 
         try:
-            return str(self._get_client("identity", "sts", self.region).get_caller_identity()[field])
+            return str(self._get_client(ClientKind.IDENTITY, "sts", self.region).get_caller_identity()[field])
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
             if problem := describe_credential_error(error):
                 raise CredentialsError(f"{problem}.") from error
@@ -253,16 +240,16 @@ class Clients:
                 "Check your credentials, profile and endpoint."
             ) from error
 
-    def _get_client(self, purpose: str, service: str, region: str) -> Any:
-        key = (purpose, service, region)
+    def _get_client(self, kind: ClientKind, service: str, region: str) -> Any:
+        key = (kind, service, region)
         if key not in self._clients:
             with self._lock:
                 if key not in self._clients:  # Another thread may have created it meanwhile.
-                    self._clients[key] = self._create_client(purpose, service, region)
+                    self._clients[key] = self._create_client(kind, service, region)
         return self._clients[key]
 
-    def _create_client(self, purpose: str, service: str, region: str) -> Any:
-        config = _build_config(purpose)
+    def _create_client(self, kind: ClientKind, service: str, region: str) -> Any:
+        config = build_config(kind)
         client = self._session.client(service, region_name=region, config=config)
         share_tls_context(client)
         client.meta.events.register("before-send", self._check_deadline)
@@ -270,7 +257,7 @@ class Clients:
         if is_file_limit_low():
             # This closes only idle connections. The next request opens a new one.
             client.meta.events.register("after-call", lambda **_: client.close())
-        if purpose == "read":
+        if kind is ClientKind.RETRYING:
             from driftwarden.aws.validation.retries import retry_transient_error, stop_retrying_timeouts
 
             client.meta.events.register("needs-retry", stop_retrying_timeouts)
@@ -294,7 +281,7 @@ class Clients:
         # STS in an opt-in region rejects callers from accounts that have not enabled it. A token from the
         # caller's own region is valid in all regions (IAM User Guide, "Manage AWS STS in an AWS Region").
         region = caller._session.region_name or self._region or caller.region
-        get_sts = partial(caller._get_client, "identity", "sts", region)
+        get_sts = partial(caller._get_client, ClientKind.IDENTITY, "sts", region)
         credentials = fetch_role_credentials(caller._session, get_sts, role_arn, options)
         return create_session(self._profile, credentials)
 
@@ -330,20 +317,3 @@ def build_session_name(*parts: str) -> str:
     """Build a valid STS role session name, such as `driftwarden-revert-Shop-Queue`."""
     name = "-".join(("driftwarden", *parts))
     return re.sub(r"[^\w+=,.@-]", "-", name, flags=re.ASCII)[:64]
-
-
-def _build_config(purpose: str) -> Config:
-    from botocore.config import Config
-
-    from driftwarden.version import __version__
-
-    connect_timeout, read_timeout = _TIMEOUTS.get(purpose, _DEFAULT_TIMEOUTS)
-    return Config(
-        retries={"mode": "standard", "total_max_attempts": _MAX_ATTEMPTS[purpose]},
-        max_pool_connections=MAX_CONNECTIONS,
-        connect_timeout=connect_timeout,
-        read_timeout=read_timeout,
-        # Stops NAT gateways and proxies from dropping the connection during a long invocation.
-        tcp_keepalive=True,
-        user_agent_extra=f"driftwarden/{__version__}",
-    )

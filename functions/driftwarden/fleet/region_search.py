@@ -8,7 +8,8 @@ from typing import Any
 
 from botocore.exceptions import ClientError
 
-from driftwarden.aws.clients import MAX_CONNECTIONS, Clients
+from driftwarden.aws.client_config import MAX_CONNECTIONS
+from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, format_aws_error, get_error_code
 from driftwarden.aws.regions import list_enabled_regions
 from driftwarden.core.concurrency import map_concurrently

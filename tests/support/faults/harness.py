@@ -12,7 +12,9 @@ from typing import Any
 import pytest
 from botocore.config import Config
 
+from driftwarden.aws import client_config
 from driftwarden.aws import clients as clients_module
+from driftwarden.aws.client_config import ClientKind, build_config
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import LiveResource, ResourceState, StackRef
@@ -100,14 +102,13 @@ def shared_harness() -> Iterator[FaultHarness]:
 @pytest.fixture
 def harness(shared_harness: FaultHarness, monkeypatch: pytest.MonkeyPatch) -> Iterator[FaultHarness]:
     """Route clients through the proxy, with short timeouts and no retry backoff."""
-    build_config = clients_module._build_config
 
-    def build_fast_config(purpose: str) -> Config:
-        config = build_config(purpose)
+    def build_fast_config(kind: ClientKind) -> Config:
+        config = build_config(kind)
         return config.merge(Config(read_timeout=READ_TIMEOUT, connect_timeout=5))
 
-    monkeypatch.setattr(clients_module, "_build_config", build_fast_config)
-    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "read", ATTEMPTS)
+    monkeypatch.setattr(clients_module, "build_config", build_fast_config)
+    monkeypatch.setitem(client_config._MAX_ATTEMPTS, ClientKind.RETRYING, ATTEMPTS)
     monkeypatch.setattr(time, "sleep", lambda seconds: None)
     shared_harness.proxy.set_plan()
     shared_harness.proxy.use_cache = False

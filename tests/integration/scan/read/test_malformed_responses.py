@@ -23,7 +23,8 @@ from botocore.model import OperationModel, ServiceModel
 from moto.core.model import ServiceModel as MotoModel
 from moto.core.serialize import get_serializer_class
 
-from driftwarden.aws import clients as clients_module
+from driftwarden.aws import client_config
+from driftwarden.aws.client_config import ClientKind
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, ReadFailure, ReadResult, ResourceState
 from driftwarden.resources import registry
@@ -262,8 +263,8 @@ def _get_clients(region: str) -> Clients:
 def disable_retries(monkeypatch: pytest.MonkeyPatch) -> None:
     """Use fake credentials and a single attempt per request."""
     use_fake_credentials(monkeypatch)
-    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "read", 1)
-    monkeypatch.setitem(clients_module._MAX_ATTEMPTS, "identity", 1)
+    monkeypatch.setitem(client_config._MAX_ATTEMPTS, ClientKind.RETRYING, 1)
+    monkeypatch.setitem(client_config._MAX_ATTEMPTS, ClientKind.IDENTITY, 1)
 
 
 PAIRS = [
