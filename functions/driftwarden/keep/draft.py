@@ -66,7 +66,7 @@ class Draft:
         """Return a deployed resource as this draft declares it. Raises Refusal if it does not."""
         declaration = self.template.resources.get(deployed.logical_id, {})
         condition = declaration.get("Condition")
-        is_created = not isinstance(condition, str) or self.evaluator.evaluate_condition(condition)
+        is_created = not isinstance(condition, str) or self.evaluator.conditions.evaluate(condition)
         if declaration.get("Type") != deployed.resource_type or not is_created:
             raise Refusal("The file does not declare this resource", "Name the template of this stack")
 

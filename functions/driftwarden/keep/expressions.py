@@ -150,7 +150,7 @@ class ExpressionEditor:
         return self._build_expression(value, old_expression)
 
     def _change_branch(self, path: Path, arguments: list[Any], condition: str, old: Any, new: Any) -> None:
-        is_true = self._draft.evaluator.evaluate_condition(condition)
+        is_true = self._draft.evaluator.conditions.evaluate(condition)
         if not isinstance(is_true, bool):
             raise Refusal(f"The value depends on the condition {condition}, whose result is unknown")
 

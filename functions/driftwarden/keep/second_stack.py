@@ -44,7 +44,7 @@ def create_second_stack(draft: Draft) -> Evaluator:
         draft.stack.inputs, stack_id=stack_id, parameters=parameters, resolved_parameters=parameters
     )
 
-    conditions = {name: draft.evaluator.evaluate_condition(name) is True for name in draft.source.conditions}
+    conditions = {name: draft.evaluator.conditions.evaluate(name) is True for name in draft.source.conditions}
     template = replace(draft.source, conditions=conditions)
     return Evaluator(template, inputs, _invent_id, _invent_id)
 

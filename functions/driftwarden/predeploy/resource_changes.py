@@ -120,7 +120,7 @@ class ResourceChanges:
         name = declaration.get("Condition")
         if not isinstance(name, str):
             return _ConditionResult(may_exist=True)
-        result = self._evaluator.evaluate_condition(name)
+        result = self._evaluator.conditions.evaluate(name)
         if isinstance(result, bool):
             return _ConditionResult(may_exist=result)
         if self._comparer.has_same_condition(logical_id):

@@ -104,9 +104,8 @@ class ControlStore:
         try:
             return parse_rule_file(stored.body, self.ignore_rules_uri, self.kind)
         except ConfigurationError as error:
-            file = self._load_last_valid_version()
-            problem = (f"{INVALID_FILE} {file.problem[0]}", *error.lines)
-            return replace(file, problem=problem, invalid_etag=stored.etag)
+            fallback = self._load_last_valid_version()
+            return replace(fallback, problem=(*fallback.problem, *error.lines), invalid_etag=stored.etag)
 
     def _load_last_valid_version(self) -> RuleFile:
         # A copy in the reports bucket would reveal the values of rules, and scanners could forge it.
@@ -115,10 +114,10 @@ class ControlStore:
             for body in self.bucket.iter_versions(self._keys.ignore_rules, _MAX_RULE_VERSIONS):
                 with suppress(ConfigurationError):
                     file = parse_rule_file(body, self.ignore_rules_uri, self.kind)
-                    return replace(file, problem=("Its last valid version stays in force.",))
+                    return replace(file, problem=(f"{INVALID_FILE} Its last valid version stays in force.",))
         except StateBucketError:
             cause = "Earlier versions need s3:ListBucketVersions and s3:GetObjectVersion"
-        problem = f"{cause}, so its rules are unknown and reverts are refused."
+        problem = f"{INVALID_FILE} {cause}, so its rules are unknown and reverts are refused."
         return RuleFile(problem=(problem,), is_lost=True)
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:

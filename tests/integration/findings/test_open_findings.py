@@ -32,7 +32,7 @@ EDITS = {"Queue": 5, "Admin": 1, "Extra": 2, "Own": 2, "Cost": 1, "Ssh": 1}
 @pytest.fixture(params=[WatchedStack, WatchedCloudFormationStack])
 def stack(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
-    monkeypatch.setattr("driftwarden.state.ownership.index._cache", {})
+    monkeypatch.setattr("driftwarden.state.ownership.summaries._cache", {})
     watched: WatchedStack = request.param(monkeypatch)
     watched.function_settings["Handler"] = "index.main"
     assert not watched.scan()

@@ -59,7 +59,7 @@ ACCEPTED = ("Queue", "Admin")
 
 @pytest.fixture(autouse=True)
 def _cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.state.ownership.index._cache", {})
+    monkeypatch.setattr("driftwarden.state.ownership.summaries._cache", {})
 
 
 def update(stack: WatchedStack, key: str, **fields: Any) -> bytes:

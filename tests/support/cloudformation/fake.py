@@ -238,7 +238,7 @@ class FakeCloudFormation:
 def use_physical_ids(monkeypatch: pytest.MonkeyPatch, provisioned_by: str) -> None:
     """Skip the translation of ids, for generated resources that lack their identifying properties."""
     monkeypatch.setattr(
-        "driftwarden.state.template.identifiers.ResourceIdentity.translate",
+        "driftwarden.state.template.identifiers.ResourceIdentity.locate",
         lambda identity: replace(identity.record, provisioned_by=provisioned_by),
     )
 

@@ -15,7 +15,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import OtherStacks, SourceKind, StackRef
 from driftwarden.scan.sources import open_source
-from driftwarden.state.ownership import cloudformation, index
+from driftwarden.state.ownership import cloudformation, summaries
 from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation
@@ -56,7 +56,7 @@ class Account:
         self, kind: SourceKind = SourceKind.CLOUDFORMATION, *, warm: bool = False, **options: Any
     ) -> OtherStacks:
         if not warm:
-            index._cache.clear()
+            summaries._cache.clear()
         self.calls.clear()
         defaults = OwnershipOptions(storage=IndexStorage(self.clients, "reports", ACCOUNT))
         source = open_source(kind, self.clients, ownership=replace(defaults, **options))

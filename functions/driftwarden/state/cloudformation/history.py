@@ -35,9 +35,9 @@ class _Start(Enum):
 class ResourceHistory:
     """Thread-safe. Reads the events once, and only as far back as needed. It can hold secrets."""
 
-    def __init__(self, api: StackApi, arn: str, rows: Mapping[str, Item]) -> None:
+    def __init__(self, api: StackApi, arn: str, summaries: Mapping[str, Item]) -> None:
         self._arn = arn
-        self._rows = rows
+        self._summaries = summaries
         self._lock = threading.Lock()
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
         self._error = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
@@ -104,7 +104,7 @@ class ResourceHistory:
         reason = event.get("ResourceStatusReason", "")
         versions = self._versions[name]
         properties = event.get("ResourceProperties", "")
-        is_current = physical_id == self._rows.get(name, {}).get("PhysicalResourceId")
+        is_current = physical_id == self._summaries.get(name, {}).get("PhysicalResourceId")
 
         if physical_id == self._arn:
             self._add_stack_event(status, reason)

@@ -1,9 +1,4 @@
-"""Loads a stack's template and resource list, and answers the resolver's lookups from AWS.
-
-A "row" is a resource's entry in `ListStackResources`, and a "record" is its `ResourceState`. A "lookup" gets
-a value that the template does not contain, such as an export or another stack's output. The stack
-with that output is the "producer", and the resource that uses it is the "consumer".
-"""
+"""Loads a stack's template and resource list, and reads what the template refers to, such as an export."""
 
 from __future__ import annotations
 
@@ -33,7 +28,7 @@ class StackLoader(Lookups):
         catalog: The stack's region.
         stack: The stack's description.
         secret_parameters: The parameters to which the parent stack passes a secret.
-        producers: Shared by the loaders of stacks that refer to each other.
+        output_stacks: Shared by the loaders of stacks that refer to each other.
 
     Raises:
         StateError: The template or the resource list is unavailable or malformed.
@@ -44,32 +39,32 @@ class StackLoader(Lookups):
         catalog: StackCatalog,
         stack: StackDescription,
         secret_parameters: frozenset[str] = frozenset(),
-        producers: ProducerCache | None = None,
+        output_stacks: OutputStackCache | None = None,
     ) -> None:
         self._catalog = catalog
         self._stack = stack
         self._contents = catalog.get_contents(stack)
-        self._rows = self._contents.list_resources()
+        self._summaries = self._contents.list_resources()
         self._template = self._contents.get_template()
-        self._has_lookups = False
-        self._producers = producers or ProducerCache()
+        self._has_made_lookup = False
+        self._output_stacks = output_stacks or OutputStackCache()
         self._secret_outputs: dict[str, bool] = {}
         self._children: dict[str, StackLoader | StateError] = {}
 
         ids = {
-            name: row["PhysicalResourceId"]
-            for name, row in self._rows.items()
-            if row.get("PhysicalResourceId")
+            name: summary["PhysicalResourceId"]
+            for name, summary in self._summaries.items()
+            if summary.get("PhysicalResourceId")
         }
         self.inputs = StackInputs.from_description(stack.item, ids, secret_parameters=secret_parameters)
         self.resolver = TemplateResolver(self._template, self.inputs, self)
-        if stack.is_stable and not self._rows and self.resources.list_unlisted():
+        if stack.is_stable and not self._summaries and self.resources.list_not_yet_created():
             raise StateError(f"CloudFormation listed none of the resources of {stack.name}. Try again later.")
 
     @property
     def resources(self) -> StackResources:
         """The stack's resources, whose values are resolved with this loader's lookups."""
-        return StackResources(self._stack, self._rows, self._template, self.resolver)
+        return StackResources(self._stack, self._summaries, self._template, self.resolver)
 
     def create_child(self, logical_id: str, child: StackDescription) -> StackLoader:
         """Return the loader of a nested stack. A NoEcho value stays secret there."""
@@ -78,27 +73,27 @@ class StackLoader(Lookups):
         else:
             # A deployment is removing the nested stack, so the origin of its parameters is unknown.
             secrets = frozenset({ALL_PARAMETERS})
-        return StackLoader(self._catalog, child, secrets, self._producers)
+        return StackLoader(self._catalog, child, secrets, self._output_stacks)
 
     def with_properties(self, properties: Mapping[str, Item]) -> StackLoader:
         """Return a loader whose template has other properties for some listed resources, by logical id."""
         resources = dict(self._template.resources)
         for name, values in properties.items():
-            declaration = {"Type": self._rows[name]["ResourceType"], "Properties": values}
+            declaration = {"Type": self._summaries[name]["ResourceType"], "Properties": values}
             resources[name] = {**resources.get(name, {}), **declaration}
         loader = copy.copy(self)
         loader._template = replace(self._template, resources=resources)
         loader.resolver = TemplateResolver(loader._template, self.inputs, loader)
         return loader
 
-    def add_offline_states(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
+    def add_states_without_lookups(self, records: dict[str, ResourceState]) -> dict[str, ResourceState]:
         """Set `without_lookups` on the records that depend on a lookup.
 
         It is the record with those values unknown. A finding may have been accepted while a lookup failed,
         and its acceptance then matches only that form.
         """
         result = dict(records)
-        if not self._has_lookups:
+        if not self._has_made_lookup:
             return result
 
         offline_resolver = TemplateResolver(self._template, self.inputs)
@@ -140,23 +135,25 @@ class StackLoader(Lookups):
     def get_stack_output(self, reference: OutputReference, consumer: str) -> StackOutput:
         reference.require_own_account()
         with self._look_up():
-            producer = self._producers.load(self._catalog.open_region(reference.region), reference.stack)
-        deployed_at = self._rows.get(consumer, {}).get("LastUpdatedTimestamp") or self._stack.updated_at
+            output_stack = self._output_stacks.load(
+                self._catalog.open_region(reference.region), reference.stack
+            )
+        deployed_at = self._summaries.get(consumer, {}).get("LastUpdatedTimestamp") or self._stack.updated_at
         # A resource's timestamp is the end of its update. Only the start of the last operation is known.
         resolved_at = min(self._stack.get_earliest_resolution(deployed_at), self._stack.updated_at)
         return StackOutput(
-            value=producer.get_output(reference.name),
-            may_have_changed=producer.was_updated_after(resolved_at),
+            value=output_stack.get_output(reference.name),
+            may_have_changed=output_stack.was_updated_after(resolved_at),
         )
 
     def was_updated_after(self, time: datetime) -> bool:
         """Return whether the stack's last operation had not finished by then."""
         if not self._stack.is_stable or self._stack.updated_at > time:
             return True
-        return any(row.get("LastUpdatedTimestamp", time) > time for row in self._rows.values())
+        return any(summary.get("LastUpdatedTimestamp", time) > time for summary in self._summaries.values())
 
     def read_attribute(self, record: ResourceState, name: str) -> Any:
-        self._has_lookups = True
+        self._has_made_lookup = True
         return self._catalog.read_attribute(self._catalog.api.region, record, name)
 
     def get_deployed_properties(self, logical_id: str) -> Item | None:
@@ -166,7 +163,7 @@ class StackLoader(Lookups):
     @contextmanager
     def _look_up(self) -> Iterator[None]:
         """Turn a failed request into one unknown value, so that the rest of the stack is still compared."""
-        self._has_lookups = True
+        self._has_made_lookup = True
         try:
             yield
         except StateError as error:
@@ -188,7 +185,7 @@ class StackLoader(Lookups):
         return child
 
 
-class ProducerCache:
+class OutputStackCache:
     """Loads each stack that `Fn::GetStackOutput` names at most once. Not thread-safe."""
 
     def __init__(self) -> None:
@@ -218,7 +215,7 @@ class ProducerCache:
 
     def _create_loader(self, catalog: StackCatalog, stack: StackDescription) -> StackLoader:
         if not stack.parent_arn:
-            return StackLoader(catalog, stack, producers=self)
+            return StackLoader(catalog, stack, output_stacks=self)
         name = catalog.find_name(stack)
         return create_loader(catalog, name, catalog.describe_lineage(name), self)
 
@@ -227,10 +224,10 @@ def create_loader(
     catalog: StackCatalog,
     name: str,
     lineage: Sequence[StackDescription],
-    producers: ProducerCache | None = None,
+    output_stacks: OutputStackCache | None = None,
 ) -> StackLoader:
     """Return the loader of the stack `name`, given its ancestors and itself from the root down."""
-    loader = StackLoader(catalog, lineage[0], producers=producers)
+    loader = StackLoader(catalog, lineage[0], output_stacks=output_stacks)
     for logical_id, child in zip(name.split("~")[1:], lineage[1:], strict=True):
         loader = loader.create_child(logical_id, child)
     return loader

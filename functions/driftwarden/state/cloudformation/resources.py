@@ -1,7 +1,6 @@
 """Builds a stack's resource states from its template and its resource list.
 
-A "row" is a resource's entry in `ListStackResources`, and a "record" is its `ResourceState`. A record with
-an `id_error` cannot be compared, and the error says why.
+A state with an `id_error` cannot be compared, and the error says why.
 """
 
 from __future__ import annotations
@@ -24,30 +23,32 @@ _WORD: Final = re.compile(r"[A-Za-z0-9]+")
 
 
 class StackResources:
-    """The resources of one stack. `rows` is by logical id, and `resolver` is that of `template`."""
+    """The resources of one stack, given each `StackResourceSummary` by logical id."""
 
     def __init__(
         self,
         stack: StackDescription,
-        rows: Mapping[str, Item],
+        summaries: Mapping[str, Item],
         template: Template,
         resolver: TemplateResolver,
     ) -> None:
         self._stack = stack
         self._tags = stack.tags
-        self._rows = rows
+        self._summaries = summaries
         self._template = template
         self._resolver = resolver
 
     def load_records(self, logical_ids: Collection[str] | None = None) -> dict[str, ResourceState]:
         """Return all or the given resources. The resource list, not the template, says what exists."""
         records = {}
-        for name, row in self._rows.items():
+        for name, summary in self._summaries.items():
             if logical_ids is not None and name not in logical_ids:
                 continue
-            is_removed = name not in self._template.resources and row["ResourceStatus"].startswith("DELETE_")
+            is_removed = name not in self._template.resources and summary["ResourceStatus"].startswith(
+                "DELETE_"
+            )
             if not is_removed:
-                records[name] = self._load_record(name, row)
+                records[name] = self._load_record(name, summary)
         return records
 
     def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
@@ -57,17 +58,19 @@ class StackResources:
         of them. CloudFormation deploys in dependency order, so a dependent's status can be an old one.
         """
         resources = self._template.resources
-        rows = self._rows
-        changing = {name for name, row in rows.items() if not is_stable_status(row["ResourceStatus"])}
-        changing.update(self.list_unlisted())
+        summaries = self._summaries
+        changing = {
+            name for name, summary in summaries.items() if not is_stable_status(summary["ResourceStatus"])
+        }
+        changing.update(self.list_not_yet_created())
         changing = self._include_dependents(changing)
         if self._stack.is_deploying:
             # It can still roll back what it has changed, and delete what its template lacks.
             started = self._stack.updated_at
-            for name, row in rows.items():
-                if row.get("LastUpdatedTimestamp", started) > started:
+            for name, summary in summaries.items():
+                if summary.get("LastUpdatedTimestamp", started) > started:
                     changing.add(name)
-            changing.update(rows.keys() - resources.keys())
+            changing.update(summaries.keys() - resources.keys())
 
         records = {}
         for name in logical_ids:
@@ -76,15 +79,15 @@ class StackResources:
             if name in resources:
                 records[name] = self._resolver.resolve_resource(name)
             else:
-                records[name] = self._load_record(name, rows[name])
+                records[name] = self._load_record(name, summaries[name])
         return records
 
-    def list_unlisted(self) -> list[str]:
+    def list_not_yet_created(self) -> list[str]:
         """Return the resources that the template creates, but the resource list lacks."""
-        evaluate = self._resolver.evaluator.evaluate_condition
+        evaluate = self._resolver.evaluator.conditions.evaluate
         unlisted = []
         for name, declaration in self._template.resources.items():
-            if name in self._rows:
+            if name in self._summaries:
                 continue
             is_disabled = "Condition" in declaration and evaluate(str(declaration["Condition"])) is False
             if not is_disabled:
@@ -101,11 +104,11 @@ class StackResources:
             found |= added
         return found
 
-    def _load_record(self, logical_id: str, row: Item) -> ResourceState:
+    def _load_record(self, logical_id: str, summary: Item) -> ResourceState:
         record = self.resolve_record(logical_id)
         if logical_id not in self._template.resources:
             return record
-        status = row["ResourceStatus"]
+        status = summary["ResourceStatus"]
         # A nested stack has its own report, which explains its status.
         if not is_stable_status(status) and record.resource_type != NESTED_STACK_TYPE:
             advice = "repair the stack"
@@ -120,12 +123,12 @@ class StackResources:
 
     def resolve_record(self, logical_id: str) -> ResourceState:
         """Return a listed resource as the template declares it, whatever its status."""
-        row = self._rows[logical_id]
+        summary = self._summaries[logical_id]
         declaration = self._template.resources.get(logical_id)
         if declaration is None:
             return ResourceState(
                 logical_id=logical_id,
-                resource_type=row["ResourceType"],
+                resource_type=summary["ResourceType"],
                 physical_id="",
                 properties={},
                 id_error=UnknownValue(
@@ -133,8 +136,8 @@ class StackResources:
                 ),
             )
         record = self._resolver.resolve_resource(logical_id)
-        status = row["ResourceStatus"]
-        deployed_at = row.get("LastUpdatedTimestamp") or self._stack.updated_at
+        status = summary["ResourceStatus"]
+        deployed_at = summary.get("LastUpdatedTimestamp") or self._stack.updated_at
         return replace(
             record,
             construct_path=get_construct_path(declaration),

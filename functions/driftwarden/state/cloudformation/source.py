@@ -27,7 +27,8 @@ from driftwarden.core.stack_query import is_pattern
 from driftwarden.state.cloudformation.api import QuotaWaiter, StackApi
 from driftwarden.state.cloudformation.catalog import AttributeReader, StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
-from driftwarden.state.cloudformation.failures import FailedStackLoader, find_deploying, find_failed
+from driftwarden.state.cloudformation.failures import FailedStackLoader
+from driftwarden.state.cloudformation.lineage import find_deploying, find_failed
 from driftwarden.state.cloudformation.loader import StackLoader, create_loader
 from driftwarden.state.cloudformation.resources import get_construct_path
 from driftwarden.state.control import ControlStore
@@ -233,7 +234,7 @@ class CloudFormationSource(StackSource):
             if find_failed(lineage):
                 failed = FailedStackLoader(loader, stack, catalog.get_contents(stack))
                 return failed.load_records(), failed.describe_operation()
-            return loader.add_offline_states(loader.resources.load_records()), None
+            return loader.add_states_without_lookups(loader.resources.load_records()), None
         except StateUnreadable as error:
             raise StateUnreadable(f"Stack {format_stack_name(ref)} cannot be compared. {error}") from None
 

@@ -86,7 +86,7 @@ class StackDeclarations:
     by_type: Mapping[str, bytes | None] = field(default_factory=dict)
     undeployed: Mapping[str, Answer] = field(default_factory=dict)
 
-    def covers(self, type_names: Collection[str]) -> bool:
+    def has_loaded(self, type_names: Collection[str]) -> bool:
         """Return whether all resources of these types are loaded."""
         return all(self.by_type[name] is not NOT_LOADED for name in type_names if name in self.by_type)
 

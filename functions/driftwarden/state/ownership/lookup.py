@@ -25,8 +25,9 @@ from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.cdkd import CdkdDeclarations
 from driftwarden.state.ownership.declarations import build_deploying_answer
-from driftwarden.state.ownership.index import LISTING_KEY, DeclarationSource, StackIndex
+from driftwarden.state.ownership.index import LISTING_KEY, StackIndex
 from driftwarden.state.ownership.storage import IndexStorage
+from driftwarden.state.ownership.summaries import DeclarationSource
 
 FUNCTION_TIMEOUT: Final = 240.0
 """Seconds per source that a Lambda function may spend on loading other stacks, out of its 15 minutes."""

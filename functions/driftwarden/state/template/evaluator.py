@@ -1,8 +1,7 @@
-"""Evaluate parameters, conditions and intrinsic functions.
+"""Evaluate a template's intrinsic functions.
 
 A part that cannot be evaluated becomes a token (see `unknowns.py`), so that the rest can still be compared.
-For example, `!Sub "${Bucket.Arn}/*"` gives a token followed by `/*` if the ARN is unknown. A condition is
-therefore True, False or a token.
+For example, `!Sub "${Bucket.Arn}/*"` gives a token followed by `/*` if the ARN is unknown.
 
 Tokens are text, so `+` combines them. `token + SECRET` is an unknown value that must be masked, and
 `token + OPTIONAL` is one that may be `AWS::NoValue`. `collapse` reduces a value to the tokens in it.
@@ -20,11 +19,12 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown, has_unknown
 from driftwarden.state.template.budget import BudgetExceededError, SizeBudget
+from driftwarden.state.template.conditions import ConditionEvaluator
 from driftwarden.state.template.functions import PURE_FUNCTIONS, require_list, to_text
-from driftwarden.state.template.inputs import ALL_PARAMETERS, StackInputs
-from driftwarden.state.template.parser import Template, has_no_echo
+from driftwarden.state.template.inputs import StackInputs
+from driftwarden.state.template.parameters import read_parameter
+from driftwarden.state.template.parser import Template
 from driftwarden.state.template.unknowns import (
-    CLOUDFORMATION_MASK,
     OPTIONAL,
     SECRET,
     UnknownReasons,
@@ -82,20 +82,23 @@ class Evaluator:
         self.template = template
         self._get_attribute = get_attribute
         self._get_export = get_export
-        self._conditions: dict[str, bool | str] = {}
+        self.conditions = ConditionEvaluator(template.conditions, self.evaluate, self.reasons)
         self._budget = SizeBudget(template.size)
-        self.parameters = {name: self._read_parameter(name, inputs) for name in template.parameters}
+        self.parameters = {
+            name: read_parameter(name, declaration, inputs, self.reasons)
+            for name, declaration in template.parameters.items()
+        }
         self.parameters |= {**inputs.pseudo_parameters, "AWS::NoValue": ABSENT}
 
         # These evaluate their own arguments, and can have a result although some are unknown.
-        self._functions: dict[str, Callable[[Any], Any]] = {
+        self._lazy_functions: dict[str, Callable[[Any], Any]] = {
             "Fn::FindInMap": self._find_in_map,
             "Fn::If": self._choose_branch,
             "Fn::Join": self._join,
             "Fn::Select": self._select,
             "Fn::Sub": self._substitute,
         }
-        self._strict_functions: dict[str, Callable[[Any], Any]] = {
+        self._eager_functions: dict[str, Callable[[Any], Any]] = {
             **PURE_FUNCTIONS,
             **(functions or {}),
             "Fn::GetAtt": self._resolve_attribute,
@@ -139,79 +142,18 @@ class Evaluator:
         fields = {self._budget.count(key): self._evaluate(item) for key, item in value.items()}
         return {key: item for key, item in fields.items() if item is not ABSENT}
 
-    def evaluate_condition(self, name: str) -> bool | str:
-        """Return the value of a named condition, or a token if it is unknown."""
-        if name not in self._conditions:
-            label = f"condition {name}"
-            # A circular reference finds this entry, which ends the recursion.
-            self._conditions[name] = self.reasons.add(label, ValueUnavailable("it refers to itself"))
-            try:
-                result = self._evaluate_boolean(self.template.conditions.get(name))
-            except RecursionError:
-                result = self._mark_unknown(label, "its chain of references is too long")
-            if isinstance(result, str):
-                result = self.reasons.add(label, self.reasons.explain(result))
-            self._conditions[name] = result
-        return self._conditions[name]
-
-    def _evaluate_boolean(self, expression: Any) -> bool | str:
-        match expression:
-            case {"Condition": str(name)}:
-                return self.evaluate_condition(name)
-            case {"Fn::Not": [operand]}:
-                result = self._evaluate_boolean(operand)
-                if isinstance(result, str):
-                    return result
-                return not result
-            case {"Fn::And": list(operands)} | {"Fn::Or": list(operands)}:
-                # One True decides an `Or`, and one False an `And`, even if other operands are unknown.
-                decisive = "Fn::Or" in expression
-                results = list(map(self._evaluate_boolean, operands))
-                if decisive in results:
-                    return decisive
-                if has_unknown(results):
-                    return collapse(results)
-                return not decisive
-
-        value = self.evaluate(expression)
-        if str(value).lower() in ("true", "false"):
-            return str(value).lower() == "true"
-        if has_unknown(value):
-            return collapse(value)
-        return self._mark_unknown("a condition", "it is not a boolean")
-
-    def _read_parameter(self, name: str, inputs: StackInputs) -> Any:
-        declaration = self.template.parameters[name]
-        kind = declaration["Type"]
-        values = inputs.parameters
-        if "SSM::Parameter::Value" in kind:
-            values = inputs.resolved_parameters
-
-        is_secret_of_parent = name in inputs.secret_parameters or ALL_PARAMETERS in inputs.secret_parameters
-        if has_no_echo(declaration) or is_secret_of_parent or values.get(name) == CLOUDFORMATION_MASK:
-            return SECRET
-        if name not in values:
-            return self._mark_unknown(f"parameter {name}", "CloudFormation did not return its deployed value")
-        is_list = "List<" in kind or "CommaDelimitedList" in kind
-        if is_list:
-            return [item.strip() for item in values[name].split(",")]
-        return values[name]
-
     def _call(self, name: str, arguments: Any) -> Any:
         label = name.removeprefix("Fn::")
         try:
-            if name in self._functions:
-                return self._functions[name](arguments)
+            if name in self._lazy_functions:
+                return self._lazy_functions[name](arguments)
             values = self._evaluate(arguments)
-            if name not in self._strict_functions:
-                token = self._mark_unknown(label, "its deployed result is not available")
-                if not has_secret(values):
-                    return token
-                return token + SECRET
+            if name not in self._eager_functions:
+                return self._mark_unsupported(label, values)
             # CloudFormation resolves a dynamic reference before it encodes or compares the text.
             if has_unknown(values) or (name in ("Fn::Base64", "Fn::Equals") and has_secret(values)):
                 return collapse(values)
-            return self._strict_functions[name](values)
+            return self._eager_functions[name](values)
         except ValueUnavailable as error:
             token = self._mark_unknown(label, str(error))
         except (LookupError, TypeError, ValueError):
@@ -219,6 +161,12 @@ class Evaluator:
 
         # The arguments were not all evaluated, so the deployed result may contain a secret.
         if SECRET in self.parameters.values() or has_secret(arguments):
+            return token + SECRET
+        return token
+
+    def _mark_unsupported(self, function: str, arguments: Any) -> str:
+        token = self._mark_unknown(function, "its deployed result is not available")
+        if has_secret(arguments):
             return token + SECRET
         return token
 
@@ -250,9 +198,9 @@ class Evaluator:
     def _choose_branch(self, arguments: Any) -> Any:
         name, if_true, if_false = require_list(arguments)
         if isinstance(name, str):
-            condition = self.evaluate_condition(name)
+            condition = self.conditions.evaluate(name)
         else:
-            condition = self._evaluate_boolean(name)
+            condition = self.conditions.evaluate_expression(name)
         if condition is True:
             return self._evaluate(if_true)
         if condition is False:

@@ -27,6 +27,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.state.template.evaluator import Evaluator
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.inputs import Lookups
+from driftwarden.state.template.primary_identifier import build_identifier_pattern, find_identifier_part
 from driftwarden.state.template.unknowns import has_secret
 
 _PLACEHOLDER: Final = re.compile(r"\{([\w.]+)(?:=([^{}]*))?\}")
@@ -48,9 +49,9 @@ IMMUTABLE_NAME: Final = re.compile(
 class ResourceIdentity:
     """The ids and attributes of one resource.
 
-    The methods are mutually recursive, because ids and attributes are built from each other: `translate`
+    The methods are mutually recursive, because ids and attributes are built from each other: `locate`
     calls `fill`, which calls `get_attribute` for `{attrs.Name}`. That fills the attribute's own pattern, or
-    reads it from AWS with the id from `translate`. This class detects no cycles, so a live attribute in a
+    reads it from AWS with the id from `locate`. This class detects no cycles, so a live attribute in a
     `reader_id` must declare its own `call`, which is sent with CloudFormation's id.
 
     Args:
@@ -60,7 +61,7 @@ class ResourceIdentity:
         lookups: Reads live attributes.
 
     Attributes:
-        locators: The properties from which ids and read requests were built so far (see `_use_locator`).
+        identifying_properties: The properties from which ids and read requests were built so far.
     """
 
     def __init__(
@@ -75,13 +76,13 @@ class ResourceIdentity:
         self.id = record.physical_id
         self.spec = get_declaration(name) or ResourceType(name=name)
         self.schema = get_schema(name) or TypeSchema(name=name, root=Shape())
-        self.locators: set[str] = set()
+        self.identifying_properties: set[str] = set()
         self._get_property = get_property
         self._evaluator = evaluator
         self._lookups = lookups
-        self._live: dict[str, Any] = {}
+        self._live_attributes: dict[str, Any] = {}
 
-    def translate(self) -> ResourceState:
+    def locate(self) -> ResourceState:
         """Return the record with its reader's id, or with the reason why that id is unknown."""
         spec = self.spec
         uses_service = spec.has_reader and not any(map(self._is_declared, spec.cloud_control_if))
@@ -100,7 +101,7 @@ class ResourceIdentity:
             elif uses_service:
                 pattern = "{id}"
             else:
-                pattern = self._build_cloud_control_pattern()
+                pattern = build_identifier_pattern(self.schema.identifier, self.id, self._is_declared)
             record = replace(record, physical_id=self.fill(pattern))
             if uses_service:
                 self._check_request_properties()
@@ -145,8 +146,13 @@ class ResourceIdentity:
             if isinstance(declared, LiveAttribute):
                 return self._read_live_attribute(name)
             return self.fill(declared)
-        if part := self._find_identifier_part(name):
-            return part
+
+        part_names = self.schema.identifier
+        if name in part_names and not self._is_declared(name):
+            identifier = self.fill(build_identifier_pattern(part_names, self.id, self._is_declared))
+            if part := find_identifier_part(identifier, part_names, name):
+                return part
+
         path = tuple(name.split("."))
         is_read_only = path in self.schema.read_only or path[:1] in self.schema.read_only
         if not is_read_only and name in self.schema.root.properties and self._is_declared(name):
@@ -185,49 +191,17 @@ class ResourceIdentity:
             return self.get_attribute(rest)
         if root == "props":
             name, _, nested_path = rest.partition(".")
-            return _get_nested(self._use_locator(name), nested_path)
+            return _get_nested(self._use_identifying_property(name), nested_path)
         return self._evaluator.parameters[_PSEUDO_PARAMETERS[root]]
 
     def _is_declared(self, path: str) -> bool:
         name, _, nested_path = path.partition(".")
         return _get_nested(self._get_property(name), nested_path) is not ABSENT
 
-    def _use_locator(self, name: str) -> Any:
-        """Add a top-level property to `locators`, and return its value."""
-        self.locators.add(name)
+    def _use_identifying_property(self, name: str) -> Any:
+        """Add a top-level property to `identifying_properties`, and return its value."""
+        self.identifying_properties.add(name)
         return self._get_property(name)
-
-    def _build_cloud_control_pattern(self) -> str:
-        """Fill the primary identifier from the properties, with the physical id as the one missing part."""
-        names = self.schema.identifier
-        if len(names) <= len(self.id.split("|")):
-            return "{id}"
-
-        parts = []
-        for name in names:
-            if self._is_declared(name):
-                parts.append("{props." + name + "}")
-            else:
-                parts.append("{id}")
-        if parts.count("{id}") > 1:
-            raise ValueUnavailable(f"Cloud Control needs {', '.join(names)}, which are not all declared")
-        return "|".join(parts)
-
-    def _find_identifier_part(self, name: str) -> str:
-        """Return the undeclared part `name` of the primary identifier, or "" if the id does not give it."""
-        names = self.schema.identifier
-        if name not in names or self._is_declared(name):
-            return ""
-        parts = self.fill(self._build_cloud_control_pattern()).split("|", len(names) - 1)
-        part = parts[names.index(name)]
-        # Some older types report a name where the schema has an ARN, or the reverse.
-        if part.startswith("arn:"):
-            is_mismatch = name.endswith("Name")
-        else:
-            is_mismatch = name.lower().endswith("arn")
-        if is_mismatch:
-            return ""
-        return part
 
     def _check_request_properties(self) -> None:
         """Reject unknown request parameters. Without them, a reader could take the resource for deleted."""
@@ -237,28 +211,28 @@ class ResourceIdentity:
 
         for path in (*_PROPERTY_PLACEHOLDER.findall(params), *self.spec.located_by):
             name, _, field = path.partition(".*.")
-            value = self._use_locator(name)
+            value = self._use_identifying_property(name)
             if field and isinstance(value, list):
                 value = [_get_field(item, field) for item in value]
             if has_unknown(value):
                 raise self._evaluator.reasons.explain(value)
 
     def _read_live_attribute(self, name: str) -> Any:
-        if name not in self._live:
+        if name not in self._live_attributes:
             declared = self.spec.attributes.get(name)
             if isinstance(declared, LiveAttribute) and declared.call:
                 record = self.record
             else:
-                record = self.translate()
+                record = self.locate()
             if record.id_error:
                 raise ValueUnavailable(record.id_error.reason, fixable=record.id_error.fixable)
             try:
-                self._live[name] = self._lookups.read_attribute(record, name)
+                self._live_attributes[name] = self._lookups.read_attribute(record, name)
             except ValueUnavailable as error:
-                self._live[name] = error
-        if isinstance(self._live[name], ValueUnavailable):
-            raise self._live[name]
-        return self._live[name]
+                self._live_attributes[name] = error
+        if isinstance(self._live_attributes[name], ValueUnavailable):
+            raise self._live_attributes[name]
+        return self._live_attributes[name]
 
 
 def _get_nested(value: Any, path: str) -> Any:

@@ -3,10 +3,6 @@
 Most values follow from the template, its parameters and the physical ids. Others need a lookup in AWS, such
 as an export. What is still unknown then, such as a custom resource's attribute, is taken from the stack event
 in which CloudFormation recorded the resource's properties.
-
-Terms:
-    token: A placeholder text for an unknown value. A lookup gets one by raising `ValueUnavailable`.
-    consumer: The resource whose property is being evaluated. Its stack event replaces the tokens.
 """
 
 from __future__ import annotations
@@ -16,44 +12,31 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import partial
-from typing import Any, Final, NamedTuple, NoReturn
+from functools import cached_property, partial
+from typing import Any, Final, NoReturn
 
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import ABSENT, RETAIN_POLICIES, Properties, ResourceState, UnknownValue
+from driftwarden.core.model import RETAIN_POLICIES, ResourceState, UnknownValue
 from driftwarden.core.property_paths import get_value, iter_strings
-from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.secrets.physical_ids import is_name_path
 from driftwarden.secrets.references import MASK
-from driftwarden.state.template.evaluator import REF_ATTRIBUTE, UNKNOWN_ZONES, Evaluator, is_function
+from driftwarden.state.template.evaluator import REF_ATTRIBUTE, Evaluator
 from driftwarden.state.template.identifiers import ResourceIdentity
 from driftwarden.state.template.inputs import ALL_PARAMETERS, NO_CONSUMER, Lookups, StackInputs
 from driftwarden.state.template.parser import Template, TemplateError
+from driftwarden.state.template.properties import PropertyEvaluator
 from driftwarden.state.template.stack_outputs import OutputReference, add_current_outputs
-from driftwarden.state.template.unknowns import SECRET, PathCollector, collapse, fill_unknowns, has_secret
+from driftwarden.state.template.unknowns import SECRET, PathCollector, has_secret
 
 _SECRET_ATTRIBUTE: Final = re.compile(r"(ApiKey|Password|PrivateKey|Secret(AccessKey|String)?|Token)$")
-_ALL_PROPERTIES: Final = ""
-"""The property name for a `Properties` section that is one function, such as `Fn::If`."""
-
-
-class _Property(NamedTuple):
-    """A top-level property of a resource."""
-
-    logical_id: str
-    name: str
-
-
-_NO_PROPERTY: Final = _Property(logical_id=NO_CONSUMER, name="")
-"""Stands for an expression outside the properties of resources, such as an output."""
 
 
 class TemplateResolver:
     """Resolves the resources of one stack on demand, and caches the results. Not thread-safe.
 
-    A value that cannot be resolved becomes a token (see `core/unknown_values.py`).
+    A value that cannot be resolved becomes a placeholder text, or token (see `core/unknown_values.py`).
 
     Args:
         template: The parsed template.
@@ -74,7 +57,7 @@ class TemplateResolver:
         self._inputs = inputs
         self._lookups = lookups or Lookups()
         self._uses_current_outputs = uses_current_outputs
-        self._current_outputs_resolver: TemplateResolver | None = None
+        self._has_outdated_output = False
         functions = {}
         if lookups:
             functions["Fn::GetStackOutput"] = self._get_stack_output
@@ -82,11 +65,9 @@ class TemplateResolver:
             template, inputs, self.get_attribute, self._lookups.get_export, functions=functions
         )
         self._identities: dict[str, ResourceIdentity] = {}
-        self._values: dict[_Property, Any] = {}
-        self._events: dict[str, Properties | ValueUnavailable | None] = {}
+        self._properties = PropertyEvaluator(self.evaluator, self._lookups)
         self._secret_names: dict[str, bool] = {}
         self._dependencies: defaultdict[str, set[str]] = defaultdict(set)
-        self._in_progress: list[_Property] = []
 
     def resolve_resource(self, logical_id: str) -> ResourceState:
         """Return the state of a resource in the template, whatever its condition.
@@ -96,17 +77,23 @@ class TemplateResolver:
         confirm a live value, but never to report drift.
         """
         record = self._build_record(logical_id)
-        if self._current_outputs_resolver is None or not record.unknown_values:
+        if not self._has_outdated_output or not record.unknown_values:
             return record
         current = self._current_outputs_resolver.resolve_resource(logical_id)
-        locators = self._current_outputs_resolver._get_identity(logical_id).locators
-        return add_current_outputs(record, current, locators)
+        identifying_properties = self._current_outputs_resolver._get_identity(
+            logical_id
+        ).identifying_properties
+        return add_current_outputs(record, current, identifying_properties)
+
+    @cached_property
+    def _current_outputs_resolver(self) -> TemplateResolver:
+        return TemplateResolver(self._template, self._inputs, self._lookups, uses_current_outputs=True)
 
     def _build_record(self, logical_id: str) -> ResourceState:
         identity = self._get_identity(logical_id)
-        record = identity.translate()
+        record = identity.locate()
         attributes = identity.list_arns()
-        values = self._get_properties(logical_id)
+        values = self._properties.get_all(logical_id)
         declaration = self._template.resources[logical_id]
         if not isinstance(values, Mapping):
             error = self.evaluator.reasons.explain(values)
@@ -137,7 +124,7 @@ class TemplateResolver:
 
     def get_secret_parameters(self, logical_id: str) -> frozenset[str]:
         """Return the parameters of a nested stack that receive a secret, or `ALL_PARAMETERS`."""
-        parameters = self._get_property(logical_id, "Parameters")
+        parameters = self._properties.get(logical_id, "Parameters")
         if not isinstance(parameters, Mapping):
             parameters = {ALL_PARAMETERS: parameters}
         return frozenset(name for name, value in parameters.items() if has_secret(value))
@@ -153,87 +140,9 @@ class TemplateResolver:
                 properties={},
             )
             self._identities[logical_id] = ResourceIdentity(
-                record, partial(self._get_property, logical_id), self.evaluator, self._lookups
+                record, partial(self._properties.get, logical_id), self.evaluator, self._lookups
             )
         return self._identities[logical_id]
-
-    def _get_declared(self, logical_id: str) -> Properties:
-        return self._template.resources.get(logical_id, {}).get("Properties") or {}
-
-    def _get_properties(self, logical_id: str) -> Any:
-        declared = self._get_declared(logical_id)
-        if is_function(declared):
-            result = self._evaluate(logical_id, _ALL_PROPERTIES, declared)
-            if result is ABSENT:
-                return {}
-            return result
-        values = {name: self._get_property(logical_id, name) for name in declared}
-        return {name: value for name, value in values.items() if value is not ABSENT}
-
-    def _get_property(self, logical_id: str, name: str) -> Any:
-        declared = self._get_declared(logical_id)
-        if is_function(declared):
-            values = self._get_properties(logical_id)
-            if not isinstance(values, Mapping):
-                return values
-            return values.get(name, ABSENT)
-        if declared.get(name) is None:
-            return ABSENT
-        return self._evaluate(logical_id, name, declared[name])
-
-    def _evaluate(self, logical_id: str, name: str, expression: Any) -> Any:
-        """Evaluate a top-level property, or `_ALL_PROPERTIES`, and cache the result."""
-        key = _Property(logical_id, name)
-        if key in self._in_progress:
-            raise ValueUnavailable("it depends on itself")
-        if key in self._values:
-            return self._values[key]
-
-        self._in_progress.append(key)
-        try:
-            value = self.evaluator.evaluate(expression)
-        finally:
-            self._in_progress.pop()
-
-        if self._needs_event(logical_id, name, value):
-            value = self._fill_from_event(logical_id, name, value)
-        self._values[key] = value
-        return value
-
-    @property
-    def _consumer(self) -> _Property:
-        """The property that is being evaluated."""
-        if not self._in_progress:
-            return _NO_PROPERTY
-        return self._in_progress[-1]
-
-    def _fill_from_event(self, logical_id: str, name: str, value: Any) -> Any:
-        event = self._get_event(logical_id)
-        if isinstance(event, ValueUnavailable):
-            self.evaluator.reasons.add_failure(value, event)
-            return value
-        if not event:
-            return value
-        if name == _ALL_PROPERTIES:
-            return fill_unknowns(value, event)
-        return fill_unknowns(value, event.get(name, ABSENT))
-
-    def _needs_event(self, logical_id: str, name: str, value: Any) -> bool:
-        if not has_unknown(value) or collapse(value) == SECRET:
-            return False
-        if value == UNKNOWN_ZONES:
-            # Nobody can edit a create-only zone, so it is not worth a request.
-            return (name,) not in self._get_identity(logical_id).schema.create_only
-        return True
-
-    def _get_event(self, logical_id: str) -> Properties | ValueUnavailable | None:
-        """Return the deployed properties, the reason why the events are unreadable, or None."""
-        if logical_id not in self._events:
-            try:
-                self._events[logical_id] = self._lookups.get_deployed_properties(logical_id)
-            except ValueUnavailable as error:
-                self._events[logical_id] = error
-        return self._events[logical_id]
 
     def _get_stack_output(self, arguments: Any) -> str:
         """Return the result of `Fn::GetStackOutput`, or a token that the stack event may replace."""
@@ -244,7 +153,7 @@ class TemplateResolver:
             return self.evaluator.reasons.add(reference.label, error)
 
     def _find_deployed_output(self, reference: OutputReference) -> str:
-        """Return the value that another stack's output had when the consumer was deployed.
+        """Return the value that another stack's output had when the consuming resource was deployed.
 
         AWS returns only the current value. The first rule that applies decides:
 
@@ -257,29 +166,25 @@ class TemplateResolver:
         Raises:
             ValueUnavailable: The output cannot be read, or rule 2, 3 or 5 applies.
         """
-        consumer, property_name = self._consumer
+        consumer, property_name = self._properties.being_evaluated
         output = self._lookups.get_stack_output(reference, consumer)
         if output.value == MASK:
             return SECRET
         if consumer == NO_CONSUMER:
             raise ValueUnavailable("its deployed result is not available")
 
-        event = self._get_event(consumer)
+        event = self._properties.get_event(consumer)
         if isinstance(event, Mapping) and property_name in event:
             _defer_to_event()
         if self._uses_current_outputs or not output.may_have_changed:
             return output.value
 
-        # `resolve_resource` adds the current outputs only once this second resolver exists.
-        if self._current_outputs_resolver is None:
-            self._current_outputs_resolver = TemplateResolver(
-                self._template, self._inputs, self._lookups, uses_current_outputs=True
-            )
+        self._has_outdated_output = True
         raise ValueUnavailable("that stack was updated after this resource was deployed")
 
     def get_attribute(self, logical_id: str, name: str) -> Any:
         """Return a resource's attribute, or its `Ref` for `REF_ATTRIBUTE`. Raises `ValueUnavailable`."""
-        consumer = self._consumer.logical_id
+        consumer = self._properties.being_evaluated.logical_id
         self._dependencies[consumer].add(logical_id)
         if logical_id not in self._template.resources or not self._inputs.physical_ids.get(logical_id):
             raise ValueUnavailable("the stack has no such resource")
@@ -297,7 +202,7 @@ class TemplateResolver:
         # Some attributes can change after the deploy, so the event is a better source than a live read.
         declared = identity.spec.attributes.get(name)
         prefers_event = isinstance(declared, LiveAttribute) and declared.prefer_event
-        if prefers_event and consumer != NO_CONSUMER and self._get_event(consumer):
+        if prefers_event and consumer != NO_CONSUMER and self._properties.get_event(consumer):
             _defer_to_event()
         if name == REF_ATTRIBUTE:
             return identity.id
@@ -309,14 +214,16 @@ class TemplateResolver:
         if SECRET not in self.evaluator.parameters.values():
             return False
         if logical_id not in self._secret_names:
-            names = [name for name in self._get_declared(logical_id) if is_name_path(record, (name,))]
-            is_secret = any(SECRET in str(self._get_property(logical_id, name)) for name in names)
+            names = [
+                name for name in self._properties.get_expressions(logical_id) if is_name_path(record, (name,))
+            ]
+            is_secret = any(SECRET in str(self._properties.get(logical_id, name)) for name in names)
             self._secret_names[logical_id] = is_secret
         return self._secret_names[logical_id]
 
 
 def _defer_to_event() -> NoReturn:
-    """Leave a value unknown for now, so that `_fill_from_event` takes it from the consumer's stack event.
+    """Leave a value unknown for now, so that `PropertyEvaluator` takes it from the resource's stack event.
 
     The user sees this reason only if that fails.
     """

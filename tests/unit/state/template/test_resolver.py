@@ -302,7 +302,7 @@ def test_overlong_chain_of_references_leaves_the_other_values_known() -> None:
     record = resolver.resolve_resource("R499")
     assert [value.path for value in record.unknown_values] == [("RepositoryName",)]
     assert record.properties["RepositoryDescription"] == "known"
-    assert isinstance(resolver.evaluator.evaluate_condition("C0"), str)
+    assert isinstance(resolver.evaluator.conditions.evaluate("C0"), str)
 
 
 def test_oversized_value_that_may_contain_a_secret_is_masked() -> None:

@@ -1,0 +1,184 @@
+"""Get a current summary (`StackDeclarations`) of each listed stack, with as few requests as possible.
+
+A summary comes from this process's cache, or else from the index that scanners share in S3, as long as the
+stack was not deployed since. Only the remaining stacks are loaded from AWS.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Collection, Mapping
+from functools import partial
+from typing import Final, Protocol
+
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import StateError
+from driftwarden.core.model import StackRef
+from driftwarden.state.ownership.declarations import StackDeclarations
+from driftwarden.state.ownership.index_format import IndexContent
+from driftwarden.state.ownership.storage import IndexStorage
+
+_TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
+
+
+_cache: Final[dict[tuple[str, str], IndexContent]] = {}
+"""Reused by warm Lambda invocations, by location and storage bucket.
+
+Scanners can write the stored index, so a revert must not trust it. The bucket in the key keeps its content
+away from an index without storage.
+"""
+
+
+class DeclarationSource(Protocol):
+    """The stacks at one location. Failed requests raise StateError."""
+
+    max_concurrency: int
+
+    @property
+    def location(self) -> str:
+        """Identifies the stacks' bucket and prefix, or their account and region."""
+
+    def list_stacks(self) -> Mapping[str, StackDeclarations]:
+        """Return the stacks by the S3 URI of their state, or by their ARN, without any resources.
+
+        `ref` may be provisional, and `revision` is empty while the stack changes.
+        """
+
+    def list_deploying(self) -> list[StackRef]:
+        """Return the stacks that are being deployed."""
+
+    def load(self, key: str, type_names: Collection[str]) -> StackDeclarations:
+        """Summarize a listed stack, with at least the resources of the given types."""
+
+
+class StackSummaries:
+    """The summaries of the stacks in one listing. Not thread-safe.
+
+    Args:
+        source: Loads the stacks.
+        listed: The result of `source.list_stacks`.
+        storage: Shares the summaries with other processes.
+        timeout: Seconds that all loads together may take. The remaining stacks count as unreadable.
+    """
+
+    def __init__(
+        self,
+        source: DeclarationSource,
+        listed: Mapping[str, StackDeclarations],
+        storage: IndexStorage | None,
+        timeout: float,
+    ) -> None:
+        self.listed = listed
+        self._source = source
+        self._storage = storage
+        self._remaining_seconds = timeout
+        self._content = IndexContent()
+        self._failures: dict[str, str] = {}
+        if listed:
+            self._reuse_current(_cache.get(self._cache_key, IndexContent()))
+
+    def load_missing(self, type_names: Collection[str], excluded: StackRef) -> bool:
+        """Load these types for all stacks except `excluded`. Return whether a summary may have changed."""
+        content = self._content
+        was_incomplete = bool(self._list_missing(type_names, excluded))
+        if was_incomplete and self._storage:
+            self._reuse_current(self._storage.load(self._source.location))
+
+        new_types = set(type_names) - content.requested_types
+        content.requested_types |= new_types
+        has_new_stacks = False
+        if missing := self._list_missing(type_names, excluded):
+            has_new_stacks = self._load_stacks(missing)
+        has_new_types = any(new_types.intersection(stack.by_type) for stack in content.stacks.values())
+
+        if content.stacks:
+            _cache[self._cache_key] = content
+        if self._storage and (has_new_stacks or has_new_types):
+            self._storage.save(self._source.location, content, self._reuse_current)
+            return True  # A concurrent scanner's summaries may have been merged.
+        return was_incomplete
+
+    def list_failures(self, excluded: StackRef) -> dict[str, str]:
+        """Return why stacks other than `excluded` are unreadable, by key."""
+        stacks = self.get_loaded()
+        failures = {key: stack.failure for key, stack in stacks.items()} | self._failures
+        return {
+            key: failures[key]
+            for key, listed in self.listed.items()
+            if failures.get(key) and stacks.get(key, listed).ref != excluded
+        }
+
+    @property
+    def _cache_key(self) -> tuple[str, str]:
+        if self._storage is None:
+            return self._source.location, ""
+        return self._source.location, self._storage.bucket_name
+
+    def get_loaded(self) -> dict[str, StackDeclarations]:
+        """Return the summary of each listed stack that has one, by key."""
+        listed = self.listed
+        stacks = self._content.stacks
+        # In cdkd's bucket, a regional key takes precedence over a leftover legacy key.
+        regional = [item.ref for item in listed.values() if item.ref.region]
+        superseded = {*regional, *(StackRef(ref.name, "") for ref in regional)}
+
+        current = {}
+        for key, entry in listed.items():
+            if key not in stacks:
+                continue
+            is_leftover = not entry.ref.region and stacks[key].ref in superseded
+            if not is_leftover:
+                current[key] = stacks[key]
+        return current
+
+    def _reuse_current(self, cached: IndexContent) -> None:
+        """Take the cached summaries that are current and have all types that ours have loaded."""
+        stacks = self._content.stacks
+        now = time.time()
+        self._content.requested_types |= cached.requested_types
+        for key, listed in self.listed.items():
+            stack = cached.stacks.get(key)
+            if stack is None or not stack.revision:
+                continue
+            if stack.revision != listed.revision or stack.expires_at <= now:
+                continue
+
+            loaded_types = []
+            if key in stacks:
+                loaded_types = [name for name, rows in stacks[key].by_type.items() if rows]
+            if stack.has_loaded(loaded_types):
+                stacks[key] = stack
+
+    def _list_missing(self, type_names: Collection[str], excluded: StackRef) -> list[str]:
+        stacks = self._content.stacks
+        outdated = []
+        for key, listed in self.listed.items():
+            if key in self._failures or stacks.get(key, listed).ref == excluded:
+                continue
+            if key not in stacks or not stacks[key].has_loaded(type_names):
+                outdated.append(key)
+        return outdated
+
+    def _load_stacks(self, keys: list[str]) -> bool:
+        """Load stacks concurrently, and return whether a later check can reuse any of them."""
+        # Concurrent scanners that run out of time then store different stacks.
+        random.shuffle(keys)
+        deadline = time.monotonic() + self._remaining_seconds
+        load = partial(self._load_stack, frozenset(self._content.requested_types), deadline)
+        reusable = map_concurrently(load, keys, self._source.max_concurrency)
+        self._remaining_seconds = deadline - time.monotonic()
+        return any(reusable)
+
+    def _load_stack(self, type_names: Collection[str], deadline: float, key: str) -> bool:
+        """Load a stack or record its failure. Return whether a later check can reuse the result."""
+        if time.monotonic() >= deadline:
+            self._failures[key] = _TIMED_OUT
+            return False
+        try:
+            stack = self._source.load(key, type_names)
+        except StateError as error:
+            self._failures[key] = str(error)
+            return False
+        self._content.stacks[key] = stack
+        return bool(stack.revision)
