@@ -9,40 +9,35 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from pydantic import TypeAdapter
 
+from coordinate_fleet.clients import create_discovery_clients, create_organization_clients
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
+from coordinate_fleet.event_history import read_event_history
 from coordinate_fleet.problems import redact_message
-from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.discovery import refresh_accounts
-from driftwarden.fleet.inventory import MemberAccounts, StackInventory, interleave
+from driftwarden.fleet.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
-from driftwarden.fleet.marks import read_marks
-from driftwarden.fleet.organization import assume_organization_role, list_member_roles
+from driftwarden.fleet.member_accounts import refresh_accounts
+from driftwarden.fleet.organization import list_member_roles
 from driftwarden.fleet.sources import StateSource, build_fleet_sources
 from driftwarden.reports.storage.corrupt import preserve_invalid
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
 from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.cloudtrail.event_sources import get_event_region
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from runtime.function import logger, redactor
 
-_MAX_HISTORY_READERS: Final = 128
-"""They mostly wait for the quota of their own account and region."""
 _LISTING_SECONDS: Final = 240
 """Limit for one source."""
 _STEP_SECONDS: Final = 600
@@ -59,11 +54,6 @@ class _Shard:
 
     listings: list[StackListing]
     marks: list[RegionMarks]
-
-
-class _Location(NamedTuple):
-    account: str
-    region: str
 
 
 def store_accounts(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -136,21 +126,6 @@ def load_inventory(bucket: ReportBucket, fleet: str) -> tuple[StackInventory, st
         return empty, preserve_invalid(bucket, key, error, build_fleet_key(fleet, "replaced/")).message
 
 
-def create_discovery_clients(role_arn: str | None, fleet: str, timeout: float = math.inf) -> Clients:
-    """Return clients for a reader role, with the session name that its trust policy expects."""
-    name = build_session_name("discover", fleet)
-    return get_default_clients().assume_role(role_arn, session_name=name, timeout=timeout)
-
-
-def create_organization_clients(event: FleetEvent, environment: FleetEnvironment) -> Clients:
-    """Return clients that list the organization's accounts."""
-    session_name = build_session_name("discover", event.name)
-    assumed = None
-    if event.watched_parents:
-        assumed = assume_organization_role(session_name, logger.warning)
-    return assumed or create_discovery_clients(environment.own_reader_arn, event.name)
-
-
 def _list_accounts(
     event: FleetEvent, environment: FleetEnvironment, previous: StackInventory
 ) -> MemberAccounts:
@@ -202,35 +177,7 @@ def _read_shard(event: FleetEvent, sources: Sequence[StateSource], previous: Sta
     if not event.settings.is_frequent:
         return _Shard(listings, marks=[])
     found = dict(zip(sources, listings, strict=True))
-    return _Shard(listings, _read_marks(event, found, previous, deadline))
-
-
-def _read_marks(
-    event: FleetEvent, listings: Mapping[StateSource, StackListing], previous: StackInventory, deadline: float
-) -> list[RegionMarks]:
-    """Read the event history of each region that has stacks, and of those that log global services."""
-    timeout = deadline - time.monotonic()
-    stored = {(m.account, m.region): m for m in previous.marks}
-    clients = {s.account: create_discovery_clients(s.role_arn, event.name, timeout) for s in listings}
-    # A key in a state bucket can name a region that does not exist, so only known regions are read. A stack
-    # in any other region has no marks, and gets a full scan.
-    known = set(get_default_clients().list_known_regions("cloudtrail"))
-    places: set[_Location] = set()
-    for source, listing in listings.items():
-        global_regions = previous.global_regions.get(source.account, ())
-        for region in known.intersection(ref.region for ref in listing.refs):
-            names = (region, get_event_region("AWS::IAM::Role", region), *global_regions)
-            places.update(_Location(source.account, name) for name in names)
-
-    def read_region(place: _Location) -> RegionMarks:
-        marks = read_marks(EventHistory(clients[place.account], deadline), *place, stored.get(place))
-        with suppress(DriftwardenError):  # Lambda allows 1,024 file descriptors.
-            clients[place.account].retrying_client("cloudtrail", place.region).close()
-        return marks.model_copy(update={"problem": redact_message(marks.problem)})
-
-    return map_concurrently(
-        read_region, interleave(sorted(places), lambda place: place.account), _MAX_HISTORY_READERS
-    )
+    return _Shard(listings, read_event_history(event, found, previous, deadline))
 
 
 def _select_shard(sources: Sequence[StateSource], event: FleetEvent, shard: int) -> Sequence[StateSource]:

@@ -13,7 +13,7 @@ from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import DiscoveryFailure
 from driftwarden.fleet.report import StackRow
 from driftwarden.notifications.causes import compute_id
-from driftwarden.notifications.delivery import CHAT
+from driftwarden.notifications.saving import CHAT
 from driftwarden.reports.document import Notice
 from runtime.function import redactor
 

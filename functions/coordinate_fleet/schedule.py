@@ -8,10 +8,9 @@ Terms:
 
 from __future__ import annotations
 
-import json
 import time
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -19,9 +18,8 @@ from typing import Final
 from coordinate_fleet.event import FleetEvent
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, parse_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
-from driftwarden.core.installation import get_installation, join_advice
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.rules import RuleRecord
@@ -30,10 +28,7 @@ from driftwarden.findings.store import load_history
 from driftwarden.fleet.discovery import InventoryChanges
 from driftwarden.fleet.inventory import FleetMember, StackInventory, interleave
 from driftwarden.fleet.marks import list_marked_services
-from driftwarden.fleet.report import StackRow
-from driftwarden.fleet.rows import mark_not_scanned
 from driftwarden.notifications.updates import has_due_updates
-from driftwarden.reports.storage.keys import build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, is_global_source
 from driftwarden.scan.cloudtrail.marks import RegionMarks
@@ -45,7 +40,6 @@ _MIN_RUN_TIME: Final = timedelta(minutes=45)
 _MAX_RUN_TIME: Final = timedelta(hours=4)
 _MAX_SHARES: Final = 4
 """In a fleet of at least this many accounts, each gets this fraction of the concurrent scans."""
-_MAX_WAITING_RUNS: Final = 3
 _MAX_LOAD_SECONDS: Final = 180
 
 
@@ -187,43 +181,3 @@ def compute_deadline(event: FleetEvent) -> str:
     # The limit is 3/4 of the schedule's rate. With its flexible window, the interval is 5/4 of that rate.
     limit = min(max(timedelta(minutes=event.interval_minutes) * 3 / 5, _MIN_RUN_TIME), _MAX_RUN_TIME)
     return format_timestamp(datetime.now(UTC) + limit)
-
-
-def flag_missed_scans(
-    event: FleetEvent, bucket: ReportBucket, rows: Sequence[StackRow], members: Mapping[StackId, FleetMember]
-) -> tuple[list[StackRow], set[StackId]]:
-    """Return the rows with a problem for each missed scan, and the stacks that only wait for the next run.
-
-    A stack that was left over counts as missed once it has waited for several runs.
-    """
-    stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
-    now = format_timestamp(datetime.now(UTC))
-    expected = set()
-    if stored:
-        body, _ = stored
-        run = json.loads(body)
-        # After the deadline, a requested scan may have been left to the next run.
-        if now <= run.get("deadline", ""):
-            expected = set(run["stacks"])
-
-    started = format_timestamp(parse_timestamp(event.started))
-    limit = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
-    flagged = []
-    waiting = set()
-    for row in rows:
-        member = members[row.stack_id]
-        problem = ""
-        if row.updated_at < started and (member.is_unlisted or build_stack_path(row.stack_id) in expected):
-            problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
-        elif row.updated_at < member.due_since and has_elapsed(member.due_since, now, limit):
-            advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
-            cause = f"No run has had time for this stack since {member.due_since}"
-            problem = f"{join_advice(cause, advice)}."
-        elif row.updated_at < member.due_since:
-            waiting.add(row.stack_id)
-
-        if problem:
-            flagged.append(mark_not_scanned(row, problem))
-        else:
-            flagged.append(row)
-    return flagged, waiting

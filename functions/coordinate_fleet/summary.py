@@ -14,24 +14,20 @@ from datetime import UTC, datetime
 from itertools import chain
 from typing import Any
 
-from coordinate_fleet.alerts import send_run_alerts
+from coordinate_fleet.clients import create_discovery_clients, create_organization_clients
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
-from coordinate_fleet.listings import (
-    create_discovery_clients,
-    create_organization_clients,
-    load_inventory,
-    resolve_sources,
-)
+from coordinate_fleet.listings import load_inventory, resolve_sources
 from coordinate_fleet.metrics import emit_fleet_metrics
+from coordinate_fleet.missed_scans import flag_missed_scans
 from coordinate_fleet.problems import track_unscanned
-from coordinate_fleet.schedule import flag_missed_scans
+from coordinate_fleet.run_alerts import send_run_alerts
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.fleet.alert_state import AlertState, locate_alert_state
-from driftwarden.fleet.collect import find_unwatched_accounts, find_unwatched_buckets, load_fleet_rows
+from driftwarden.fleet.collect import load_fleet_rows
 from driftwarden.fleet.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.page import render_fleet_page
 from driftwarden.fleet.report import (
@@ -41,6 +37,7 @@ from driftwarden.fleet.report import (
     UnwatchedItem,
     build_fleet_report,
 )
+from driftwarden.fleet.unwatched import find_unwatched_accounts, find_unwatched_buckets
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import ReportBucket

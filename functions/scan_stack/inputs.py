@@ -19,8 +19,9 @@ from driftwarden.secrets import MASK
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext
-from scan_stack.partial import MAX_POSTPONEMENTS, list_read_services
+from scan_stack.partial import MAX_POSTPONEMENTS
 from scan_stack.rules import RecordedRules
+from scan_stack.selection import list_read_services
 from scan_stack.session import create_resource_clients, create_state_clients
 
 

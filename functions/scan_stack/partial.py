@@ -1,24 +1,19 @@
-"""Decides which resources a partial scan reads, and when it is skipped, postponed or repeated.
+"""Decides when a scan is skipped, postponed or repeated.
 
-An event scan reads the resources that CloudTrail write events name (`event.touched`). A service scan is part
-of a fleet's run, and reads the resources that match the marks in `event.services`. A mark names a service
-that had a write, such as `sqs.amazonaws.com`, or a narrower part of it.
-
-`event.postponed` counts how often the request was queued again, and selects the next delay.
+An event scan reads the resources that CloudTrail write events name (`event.touched`). `event.postponed`
+counts how often its request was queued again, and selects the next delay.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackState
-from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.automation import awaits_author
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
@@ -26,10 +21,8 @@ from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
-from driftwarden.resources.skipped import should_read
 from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES, POSTPONED_KEY, send_to_queue
-from driftwarden.scan.cloudtrail.marks import list_resource_marks
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext
@@ -147,50 +140,3 @@ def postpone_if_deploying(event: ScanEvent, deploying: str) -> None:
     """Raise `ScanSkipped` if a partial scan should wait for a deployment to update the state."""
     if event.is_event_scan and deploying and event.postponed < MAX_POSTPONEMENTS:
         raise ScanSkipped(reason=deploying, retry_later=True)
-
-
-def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
-    """Select the resources to scan, ignoring writes that belong to the last deployment.
-
-    Returns:
-        The selector (empty for a full scan).
-
-    Raises:
-        ScanSkipped: No relevant write remains.
-    """
-    if event.services:
-        marked = [name for name, found in _index_marks(state).items() if found.intersection(event.services)]
-        return ResourceSelector(paths=dict.fromkeys(marked, ()))
-    if not event.is_event_scan:
-        return ResourceSelector()
-
-    paths: dict[str, tuple[()]] = {}
-    for write in event.touched:
-        if write.logical_id not in state.records:
-            continue
-        if write.deployer and _is_before_deploy(write.at, state):
-            continue
-        paths[write.logical_id] = ()
-    if not paths:
-        raise ScanSkipped(reason="these changes were made by the last deploy")
-    return ResourceSelector(paths=paths)
-
-
-def list_read_services(event: ScanEvent, state: StackState) -> set[str]:
-    """Return each mark, such as an `eventSource`, of which the scan reads all resources."""
-    if event.is_event_scan:
-        return set()
-    services = set[str]().union(*_index_marks(state).values())
-    return services.intersection(event.services) or services
-
-
-def _index_marks(state: StackState) -> dict[str, set[str]]:
-    records = (record for record in state.records.values() if should_read(record.resource_type))
-    return {record.logical_id: list_resource_marks(record) for record in records}
-
-
-def _is_before_deploy(at: datetime, state: StackState) -> bool:
-    deployed = state.origin.last_modified
-    if not deployed:
-        return False
-    return at <= datetime.fromisoformat(deployed).astimezone(UTC) + timedelta(seconds=1)

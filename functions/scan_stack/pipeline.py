@@ -45,8 +45,9 @@ from scan_stack.comparison import Comparison, build_report, describe_failure, ge
 from scan_stack.context import ScanContext
 from scan_stack.inputs import build_inputs
 from scan_stack.nested import is_declared_by_parent
-from scan_stack.partial import ScanSkipped, postpone_if_deploying, select_resources
+from scan_stack.partial import ScanSkipped, postpone_if_deploying
 from scan_stack.rules import RecordedRules, record_rules
+from scan_stack.selection import select_resources
 from scan_stack.session import create_resource_clients, create_state_clients
 
 _PUBLISH_MARGIN: Final = timedelta(seconds=90)

@@ -15,7 +15,7 @@ from driftwarden.findings.facts import Problem, build_delivery_problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.log import write_events
 from driftwarden.findings.store import StoredRecord
-from driftwarden.notifications.delivery import CHAT
+from driftwarden.notifications.saving import CHAT
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import SCAN_LOG

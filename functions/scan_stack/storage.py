@@ -9,15 +9,10 @@ from typing import TypeVar
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.finding_status import ChangeActor
+from driftwarden.findings.destroyed import detect_destroyed
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.lifecycle import (
-    apply_attributions,
-    apply_scan,
-    detect_destroyed,
-    list_unattributed,
-    restore_findings,
-)
+from driftwarden.findings.lifecycle import apply_attributions, apply_scan, list_unattributed, restore_findings
 from driftwarden.findings.model import SCAN_FAILURE_ID
 from driftwarden.findings.outbox import queue_events
 from driftwarden.findings.scan_lease import UnsavedUpdates

@@ -39,6 +39,7 @@ _CLOCK_USERS: Final = (
     "scan_stack.run",
     "coordinate_fleet.alerts",
     "coordinate_fleet.discover",
+    "coordinate_fleet.missed_scans",
     "coordinate_fleet.schedule",
     "coordinate_fleet.summary",
     "driftwarden.fleet.marks",

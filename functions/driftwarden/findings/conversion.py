@@ -27,7 +27,8 @@ from driftwarden.findings.parts import Assessment, ResourceNames, Timeline, Trac
 from driftwarden.findings.variants import digest_variant, list_other_accounts
 from driftwarden.reports.display import SIDES, sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.sentence import narrow_change, summarize_finding
+from driftwarden.reports.narrowing import narrow_change
+from driftwarden.reports.sentence import summarize_finding
 from driftwarden.version import __version__
 
 

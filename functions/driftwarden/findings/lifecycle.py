@@ -6,17 +6,16 @@ compared, its state becomes unknown, never resolved. `transitions.py` has the ru
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import NotComparedCause, SourceKind
 from driftwarden.findings.authors import AuthorSource, track_authors
+from driftwarden.findings.closing import close_finding
 from driftwarden.findings.coverage import track_coverage
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.failed_stacks import track_failure
-from driftwarden.findings.history import OTHER_RESOURCES, FindingHistory
-from driftwarden.findings.last_scan import summarize_scan
+from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lost_watch import track_lost_watch
 from driftwarden.findings.model import (
     EVENT_HISTORY_LAG,
@@ -31,10 +30,11 @@ from driftwarden.findings.revisions import (
     add_value,
 )
 from driftwarden.findings.rules import track_rules
+from driftwarden.findings.scan_times import record_scan
 from driftwarden.findings.schedule import track_schedule
-from driftwarden.findings.transitions import close_finding, list_suppressed, update_findings
+from driftwarden.findings.suppressed import list_suppressed
+from driftwarden.findings.transitions import update_findings
 from driftwarden.findings.withheld import track_withheld_reads
-from driftwarden.reports.document import ScanReport
 
 MAX_TRACKED_FINDINGS: Final = 5_000
 
@@ -54,7 +54,7 @@ def apply_scan(
     findings = _sort_and_limit(update_findings(before, evidence), before)
     suppressed = list_suppressed(before, evidence)[:MAX_TRACKED_FINDINGS]
     after = before.model_copy(update={"findings": findings, "suppressed": suppressed})
-    after = _record_scan(after, document)
+    after = record_scan(after, document)
 
     # The order matters. Lost watch needs the coverage from before this scan, withheld reads need the notices
     # about coverage, and `track_notices` sorts and limits the notices of all earlier steps.
@@ -80,66 +80,6 @@ def _sort_and_limit(findings: list[TrackedFinding], before: FindingHistory) -> l
     return [*ranked[:MAX_TRACKED_FINDINGS], *still_needed]
 
 
-def _record_scan(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with the time, scope and outcome of a scan."""
-    now = document.finished_at
-    update: dict[str, Any] = {
-        "account": document.account,
-        "updated_at": now,
-        "scan_id": document.scan_id,
-        "read_at": _track_read_times(history, document),
-        "recheck_at": _find_recheck_time(history, document),
-        "scanned_at": history.scanned_at,
-        "last_scan": history.last_scan,
-        "state_uri": history.state_uri,
-        "destroyed_at": "",
-    }
-    if not document.is_partial:
-        update["scanned_at"] = now
-    if document.error or not document.is_partial:
-        update["last_scan"] = summarize_scan(document)
-    if document.state:
-        update["state_uri"] = document.state.location
-    if document.destroyed:
-        update["destroyed_at"] = history.destroyed_at or now
-    return history.model_copy(update=update)
-
-
-def _is_conclusive(document: ScanReport) -> bool:
-    """Return whether the scan would have shown an edit of the resources that it read."""
-    return not (document.error or document.during_deployment or document.snapshot_reset)
-
-
-def _find_recheck_time(history: FindingHistory, document: ScanReport) -> str:
-    """Return when a deploy's side effects must be checked again, or "".
-
-    Only a conclusive full scan clears the old time.
-    """
-    times = list(document.side_effects.values())
-    if document.is_partial or not _is_conclusive(document):
-        times.append(history.recheck_at)
-    return max(times, default="")
-
-
-def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str, str]:
-    """Return the start of the last scan that compared each resource, by logical id."""
-    if not _is_conclusive(document):
-        return history.read_at
-
-    # Authors are searched for from a resource's read time on, so it must not advance past an unseen edit. An
-    # unread resource can have one, and what looks like a deploy's side effect can turn out to be one.
-    unsettled = set(document.side_effects)
-    for resource in document.resources:
-        if resource.cause not in (None, NotComparedCause.UNRESOLVED_TOKEN):
-            unsettled.add(resource.logical_id)
-
-    if document.is_partial:
-        compared = sorted(set(document.scanned_resources) - unsettled)
-        return history.read_at | dict.fromkeys(compared, document.started_at)
-    earlier_times = {name: history.get_read_time(name) for name in sorted(unsettled)}
-    return {OTHER_RESOURCES: document.started_at} | earlier_times
-
-
 def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding]) -> FindingHistory:
     """Add findings that were sent but not saved, so that their end is sent too. Newer records are kept."""
     findings = {finding.key: finding for finding in history.findings}
@@ -152,37 +92,6 @@ def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding])
         elif stored is None or stored.timeline.since <= finding.timeline.last_seen:
             findings[finding.key] = finding
     return history.model_copy(update={"findings": list(findings.values())})
-
-
-def close_if_destroyed(history: FindingHistory) -> FindingHistory:
-    """Return the history as sinks see it: a stack without state has no open findings.
-
-    The stored findings stay open, because the state may have been deleted by mistake or to hide drift.
-    """
-    if not history.destroyed_at:
-        return history
-
-    def close(finding: TrackedFinding) -> TrackedFinding:
-        if not finding.is_open:
-            return finding
-        timeline = replace(finding.timeline, since=history.destroyed_at)
-        return replace(finding, state=FindingState.REMOVED, timeline=timeline)
-
-    findings = [close(finding) for finding in history.findings]
-    return history.model_copy(update={"findings": findings})
-
-
-def detect_destroyed(document: ScanReport, history: FindingHistory) -> ScanReport:
-    """Set `destroyed` if the stack is missing where an earlier scan read it.
-
-    A wrong name, bucket or prefix does not count. Account, region and name locate a CloudFormation stack.
-    """
-    if not (document.error and document.is_state_missing and history.state_uri):
-        return document
-    is_same_place = document.source is not SourceKind.CDKD or history.state_uri in document.error.message
-    if not is_same_place:
-        return document
-    return document.model_copy(update={"destroyed": True})
 
 
 def list_unattributed(history: FindingHistory) -> list[TrackedFinding]:

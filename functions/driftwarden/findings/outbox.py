@@ -14,9 +14,9 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from driftwarden.findings.destroyed import close_if_destroyed
 from driftwarden.findings.event import EventType, format_event
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.lifecycle import close_if_destroyed
 from driftwarden.findings.model import SUPPRESSED_STATES, FindingState, TrackedFinding
 
 

@@ -1,4 +1,4 @@
-"""Collection of fleet report data: stored scan results, and unwatched buckets and accounts.
+"""Loads the rows of a fleet report from the stored scan results.
 
 Every scan, full or partial, updates the stack's finding history. A fleet's stored report caches one row per
 history, and the ETags in a listing show which rows are still current.
@@ -12,10 +12,6 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from botocore.exceptions import BotoCoreError, ClientError
-
-from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
@@ -24,8 +20,7 @@ from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.store import load_supported_history
-from driftwarden.fleet.organization import iter_active_accounts
-from driftwarden.fleet.report import FleetReport, StackRow, UnreadableSource, UnwatchedItem
+from driftwarden.fleet.report import FleetReport, StackRow
 from driftwarden.fleet.rows import build_row, build_unscanned_row, mark_not_scanned
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
 from driftwarden.reports.storage.latest import load_latest_report
@@ -33,8 +28,6 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 MAX_BYTES_PER_ACCOUNT: Final = 48 * 2**20
 """About 40,000 findings. Without a limit, one account could exhaust the memory and stop all alerts."""
-_STATE_BUCKET_PREFIX: Final = "cdkd-state-"
-"""Prefix of cdkd's default state bucket names."""
 _PUBLISH_TIME: Final = timedelta(seconds=10)
 """A scan saves the history first. If the report is later than this, that write may have failed."""
 _DEFAULT_INTERVAL_MINUTES: Final = 24 * 60
@@ -181,51 +174,3 @@ def _check_age(row: StackRow, now: datetime) -> StackRow:
     if row.destroyed_at or now - parse_timestamp(row.scanned_at) <= limit:
         return row
     return mark_not_scanned(row, f"Scheduled scans are overdue; the result is from {row.scanned_at}.")
-
-
-def find_unwatched_buckets(
-    clients: Clients, watched: Collection[str]
-) -> Iterator[UnwatchedItem | UnreadableSource]:
-    """Find the `cdkd-state-*` buckets that no scan covers, using s3:ListAllMyBuckets.
-
-    Args:
-        clients: Clients for the account to search.
-        watched: Names of the configured state buckets.
-
-    Yields:
-        One item per bucket, or a single UnreadableSource if ListBuckets fails.
-    """
-    account = clients.account_id
-    try:
-        names = [bucket["Name"] for bucket in clients.retrying_client("s3").list_buckets()["Buckets"]]
-    except (BotoCoreError, ClientError) as error:
-        yield UnreadableSource(
-            source=f"the list of buckets of account {account}", reason=format_aws_error(error)
-        )
-        return
-    for name in names:
-        if name.startswith(_STATE_BUCKET_PREFIX) and name not in watched:
-            yield UnwatchedItem(kind="bucket", account=account, name=name)
-
-
-def find_unwatched_accounts(
-    clients: Clients, watched: Collection[str]
-) -> Iterator[UnwatchedItem | UnreadableSource]:
-    """Find the active accounts that no scan covers, using organizations:ListAccounts.
-
-    Args:
-        clients: Clients for an account that may list the organization.
-        watched: Ids of the configured accounts.
-
-    Yields:
-        One item per account, or a single UnreadableSource if the call fails. Nothing outside an organization.
-    """
-    try:
-        accounts = list(iter_active_accounts(clients))
-    except (BotoCoreError, ClientError) as error:
-        if get_error_code(error) != "AWSOrganizationsNotInUseException":
-            yield UnreadableSource(source="the accounts of the organization", reason=format_aws_error(error))
-        return
-    for account in accounts:
-        if account["Id"] not in watched:
-            yield UnwatchedItem(kind="account", account=account["Id"], name=account.get("Name", ""))

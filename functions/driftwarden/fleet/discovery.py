@@ -12,30 +12,25 @@ Terms:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime, timedelta
-from itertools import chain
-from typing import Any, Final
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.model import StackId, StackRef
+from driftwarden.fleet.discovery_failures import (
+    build_duplicate_failure,
+    build_missing_region_failure,
+    describe_region,
+    list_unreadable_places,
+)
 from driftwarden.fleet.inventory import (
-    NEW_ACCOUNT_SUFFIX,
-    REGION_SEPARATOR,
     DiscoveryFailure,
     FleetMember,
     MemberAccounts,
     StackInventory,
 )
-from driftwarden.fleet.listing import WHOLE_SOURCE, StackListing, is_valid_ref
+from driftwarden.fleet.listing import StackListing, is_valid_ref
 from driftwarden.fleet.sources import StateSource
-
-_ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
-"""Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,27 +46,6 @@ class InventoryChanges:
     new: tuple[StackId, ...]
     unselected: tuple[StackId, ...]
     destroyed: tuple[FleetMember, ...] = ()
-
-
-def refresh_accounts(
-    parents: Iterable[str],
-    list_roles: Callable[[str, list[str]], list[str]],
-    previous: MemberAccounts,
-    now: datetime,
-    redact: Callable[[str], str],
-) -> MemberAccounts:
-    """List the accounts of each organization or unit. `list_roles` also gets its previous roles."""
-    roles = {parent: previous.get_roles(parent) for parent in parents}
-    failures = []
-    for parent, expected in roles.items():
-        try:
-            roles[parent] = list_roles(parent, expected)
-        except DriftwardenError as error:
-            failures.append(DiscoveryFailure(source=f"the accounts of {parent}", reason=redact(str(error))))
-    added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
-    added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
-    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}
-    return MemberAccounts(roles=roles, added_at=recent, failures=failures)
 
 
 def refresh_inventory(
@@ -91,7 +65,7 @@ def refresh_inventory(
     """
     builder = _MemberBuilder(previous, now)
     members, stack_failures = _collect_members(listings, builder)
-    failures = [*accounts.failures, *_list_gaps(listings, previous, accounts), *stack_failures]
+    failures = [*accounts.failures, *list_unreadable_places(listings, previous, accounts), *stack_failures]
     retained, destroyed = _split_missing_members(listings, previous, members, now)
 
     current = set(members)
@@ -154,9 +128,9 @@ class _MemberBuilder:
         """
         if not self._now:
             return ""
-        if source.account in self._listed_accounts and _describe_region(source, region) not in self._gaps:
+        if source.account in self._listed_accounts and describe_region(source, region) not in self._gaps:
             return self._now
-        return self._outage_starts.get((_get_source_key(source), region), "")
+        return self._outage_starts.get((source.key, region), "")
 
 
 def _collect_members(
@@ -171,9 +145,9 @@ def _collect_members(
         for ref in filter(source.includes, listing.refs):
             member = builder.build(source, ref, listing)
             if not ref.region:
-                failures.append(_build_missing_region_failure(source, ref))
+                failures.append(build_missing_region_failure(source, ref))
             elif member.stack_id in members:
-                failures.append(_build_duplicate_failure(members[member.stack_id], member))
+                failures.append(build_duplicate_failure(members[member.stack_id], member))
             else:
                 members[member.stack_id] = member
     return members, failures
@@ -190,7 +164,7 @@ def _split_missing_members(
     A stack that the configuration no longer selects is in neither list. One that an earlier run found
     destroyed stays in the second list while its last scan is due.
     """
-    sources = {_get_source_key(source): source for source in listings}
+    sources = {source.key: source for source in listings}
 
     def is_missing(member: FleetMember) -> bool:
         return member.stack_id not in listed and member.source_key in sources
@@ -212,69 +186,7 @@ def _mark_unlisted(member: FleetMember, now: str) -> FleetMember:
     return member.model_copy(update={"is_unlisted": True, "unlisted_since": since})
 
 
-def _list_gaps(
-    listings: Mapping[StateSource, StackListing], previous: StackInventory, accounts: MemberAccounts
-) -> list[DiscoveryFailure]:
-    """Return one gap per unreadable source or region. A role that fails for both sources is one gap."""
-    gaps: dict[tuple[str | None, str, str], DiscoveryFailure] = {}
-    by_source: Mapping[Any, list[FleetMember]] = group_by(previous.members, lambda member: member.source_key)
-    for source, listing in listings.items():
-        members = by_source.get(_get_source_key(source), ())
-        for region, reason in listing.problems.items():
-            stacks = sum(region in (WHOLE_SOURCE, member.region) for member in members)
-            key = (source.role_arn, region, reason)
-            if key in gaps:
-                stacks += gaps[key].stacks
-            name = _describe_gap(source, region, accounts)
-            gaps[key] = DiscoveryFailure(source=name, reason=reason, stacks=stacks)
-    return [*gaps.values(), *_retain_regional_gaps(listings, previous)]
-
-
-def _retain_regional_gaps(
-    listings: Mapping[StateSource, StackListing], previous: StackInventory
-) -> Iterator[DiscoveryFailure]:
-    """Keep the denied regions of an unreadable source, so that they do not alert again when it recovers."""
-    unreadable = {str(source) for source, listing in listings.items() if listing.has_failed}
-    for gap in previous.gaps:
-        source, has_region, _ = gap.source.partition(REGION_SEPARATOR)
-        if has_region and source in unreadable:
-            yield gap
-
-
-def _describe_gap(source: StateSource, region: str, accounts: MemberAccounts) -> str:
-    if region != WHOLE_SOURCE:
-        return _describe_region(source, region)
-    if source.role_arn in accounts.added_at:
-        return f"{source}{NEW_ACCOUNT_SUFFIX}"
-    return str(source)
-
-
-def _describe_region(source: StateSource, region: str) -> str:
-    return f"{source}{REGION_SEPARATOR}{region}"
-
-
 def _list_readable_accounts(listings: Mapping[StateSource, StackListing]) -> list[str]:
     roles = {source.role_arn for source in listings}
     roles -= {source.role_arn for source, listing in listings.items() if listing.has_failed}
     return sorted(get_arn_account(role) for role in roles if role)
-
-
-def _get_source_key(source: StateSource) -> tuple[SourceKind, str | None, str | None, str]:
-    return source.kind, source.role_arn, source.state_bucket, source.state_prefix
-
-
-def _build_missing_region_failure(source: StateSource, ref: StackRef) -> DiscoveryFailure:
-    return DiscoveryFailure(
-        source=f"{source}, stack {ref.name}",
-        reason="Its state file has no region. Deploy a change to migrate it.",
-    )
-
-
-def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> DiscoveryFailure:
-    locations = (
-        f"{member.state_bucket or 'the default bucket'}/{member.state_prefix}" for member in (first, second)
-    )
-    return DiscoveryFailure(
-        source=f"stack {second.stack} in {second.region} of account {second.account}",
-        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
-    )

@@ -150,6 +150,11 @@ class StateSource:
         """The id of the role's account. The source must have a role."""
         return get_arn_account(str(self.role_arn))
 
+    @property
+    def key(self) -> tuple[SourceKind, str | None, str | None, str]:
+        """Identifies the source. It equals the `FleetMember.source_key` of its stacks."""
+        return self.kind, self.role_arn, self.state_bucket, self.state_prefix
+
     def includes(self, ref: StackRef) -> bool:
         """Return whether the stack passes the filter. Legacy state without a region matches any region."""
         return ref.source == self.kind and any(_matches(ref, pair) for pair in self.include)

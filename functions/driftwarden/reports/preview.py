@@ -19,7 +19,8 @@ from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, Path
 from driftwarden.reports.display import sort_findings, sort_gaps
-from driftwarden.reports.text import SEVERITY_STYLES, format_coverage, format_stack, format_summary
+from driftwarden.reports.summary_line import format_coverage, format_stack, format_summary
+from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.secrets.entropy import MIN_SECRET_LENGTH
 
 _MAX_FINDINGS: Final = 5

@@ -14,20 +14,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding, Kind
-from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.list_diff import diff_lists
 from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.severity import Severity
+from driftwarden.reports.narrowing import (
+    Change,
+    narrow_change,
+)
 from driftwarden.secrets import MASK
-from driftwarden.secrets.findings import strip_fingerprints
 
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
@@ -47,14 +47,6 @@ _REWORDINGS: Final = {
 """Sentences for the reasons that have no verb, or are too long for a subject."""
 _PROTOCOLS: Final = {"tcp": "", "6": "", "udp": "UDP ", "17": "UDP "}
 _PUBLIC_PORT_RULES: Final = ("P-SG-ADMIN", "P-SG-RISK", "P-SG-WEB", "P-SG-OTHER")
-
-
-class Change(NamedTuple):
-    """The smallest part of a finding's redacted values that has all of their differences."""
-
-    path: Path
-    expected: Any
-    live: Any
 
 
 def _summarize_without_values(finding: Finding) -> str:
@@ -126,53 +118,6 @@ def summarize_path(resource_type: str, path: Path, rule: str, reason: str) -> st
 def remove_details(sentence: str) -> str:
     """Return a sentence without the change that follows a consequence."""
     return sentence.partition(" (")[0]
-
-
-def narrow_change(finding: Finding) -> Change:
-    """Descend into a finding's objects and lists while only one field or element differs."""
-    change = Change(
-        remove_target(finding.path), _to_display_value(finding.expected), _to_display_value(finding.live)
-    )
-    while inner := _find_inner_change(change):
-        change = inner
-    return change
-
-
-def _to_display_value(value: Any) -> Any:
-    if value is ABSENT:
-        return ABSENT
-    return strip_fingerprints(to_json_value(value))
-
-
-def _find_inner_change(change: Change) -> Change | None:
-    """Return the change of the only field or element that differs, or None."""
-    path, old, new = change
-    if isinstance(old, list) and isinstance(new, list):
-        return _find_element_change(path, old, new)
-    if isinstance(old, Mapping) and isinstance(new, Mapping):
-        keys = [key for key in {**old, **new} if old.get(key, ABSENT) != new.get(key, ABSENT)]
-        if len(keys) == 1:
-            (key,) = keys
-            return Change((*path, key), old.get(key, ABSENT), new.get(key, ABSENT))
-    return None
-
-
-def _find_element_change(path: Path, old: list[Any], new: list[Any]) -> Change | None:
-    removed, added = diff_lists(old, new)
-    if max(len(removed), len(added)) != 1:
-        return None
-    old_element = next(iter(removed), ABSENT)
-    new_element = next(iter(added), ABSENT)
-
-    name, *other_names = {get_element_name(element) for element in removed + added}
-    step: str | int
-    if name and not other_names:
-        step = name
-    elif added:
-        step = new.index(new_element)
-    else:
-        step = old.index(old_element)
-    return Change((*path, step), old_element, new_element)
 
 
 def _format_reason(rule: str, reason: str) -> str:

@@ -7,16 +7,16 @@ can concern a part of it or all of it.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sized
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from driftwarden.core.exit_codes import is_checked, is_incomplete
+from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, Gap, GapCause, Kind, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine, format_change_lines
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel
+from driftwarden.core.model import Outcome, SeverityLevel
 from driftwarden.reports.display import (
     format_gap,
     format_id,
@@ -29,7 +29,13 @@ from driftwarden.reports.display import (
     summarize_children,
     summarize_gaps,
 )
-from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.reports.summary_line import (
+    filter_by_outcome,
+    format_length,
+    format_stack,
+    format_summary,
+    is_wholly_uncompared,
+)
 
 SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.CRITICAL: "critical",
@@ -37,7 +43,6 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.MEDIUM: "warn",
     SeverityLevel.LOW: "dim",
 }
-_SYMBOLS: Final[Mapping[Style, str]] = {"good": "✓", "warn": "⚠", "bad": "✗"}
 
 
 def format_report(report: StackReport, width: int = 0, *, verbose: bool = False) -> Iterator[StyledLine]:
@@ -62,10 +67,6 @@ def format_report(report: StackReport, width: int = 0, *, verbose: bool = False)
         yield StyledLine(format_stack(report), "title")
         yield from lines
     yield format_summary(report)
-
-
-def _filter_by_outcome(report: StackReport, outcome: Outcome) -> list[ResourceResult]:
-    return [r for r in report.resources if r.outcome is outcome]
 
 
 def _format_findings(report: StackReport, findings: Iterable[Finding], width: int) -> Iterator[StyledLine]:
@@ -127,7 +128,7 @@ def format_masked(report: StackReport) -> Iterator[StyledLine]:
     resources = [r for r in report.resources if r.list_gaps(GapCause.MASKED)]
     if resources:
         yield StyledLine(
-            f"  {_format_count(resources, 'resource')} with NoEcho values, which cannot be compared:", "dim"
+            f"  {format_length(resources, 'resource')} with NoEcho values, which cannot be compared:", "dim"
         )
     for resource in resources:
         paths = ", ".join(
@@ -152,15 +153,15 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
     resources = list(filter(is_incomplete, sort_uncompared(report.resources)))
     if not resources:
         return
-    failed = [r for r in resources if _is_wholly_uncompared(r)]
+    failed = [r for r in resources if is_wholly_uncompared(r)]
     if failed:
         heading = (
-            f"  {_format_count(resources, 'resource')} NOT fully compared — "
+            f"  {format_length(resources, 'resource')} NOT fully compared — "
             f"{len(failed)} not compared AT ALL "
             "(the read or comparison failed, or there was nothing to compare with):"
         )
     else:
-        heading = f"  {_format_count(resources, 'resource')} only PARTIALLY compared:"
+        heading = f"  {format_length(resources, 'resource')} only PARTIALLY compared:"
     yield StyledLine(heading, "warn")
     for resource in resources:
         cause = resource.cause or ""
@@ -195,118 +196,10 @@ def _format_rule(resource: ResourceResult, gap: Gap) -> Iterator[str]:
 
 
 def _format_unsupported(report: StackReport) -> Iterator[StyledLine]:
-    resources = _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
+    resources = filter_by_outcome(report, Outcome.NOT_SUPPORTED)
     if resources:
         yield StyledLine(
-            f"  {_format_count(resources, 'resource')} with drift unknown (not supported):", "dim"
+            f"  {format_length(resources, 'resource')} with drift unknown (not supported):", "dim"
         )
     for resource in resources:
         yield StyledLine(f"    ? {format_resource(resource)}{_format_reason(resource)}", "dim")
-
-
-def _is_wholly_uncompared(resource: ResourceResult) -> bool:
-    """Return whether no value of a resource was compared.
-
-    A `cause` means that, except in three cases that affect only some values: a reference in a property could
-    not be resolved, its lookup was refused, or a collection of child resources could not be listed.
-    """
-    if resource.cause is NotComparedCause.UNRESOLVED_TOKEN:
-        return not resource.references_unresolved  # Then the unknown value is a part of its id.
-    if resource.cause in (None, NotComparedCause.REFUSED):
-        return False
-    return not resource.list_gaps(GapCause.UNLISTED)
-
-
-def _is_partly_compared(resource: ResourceResult) -> bool:
-    return bool(resource.gaps or resource.cause) and not _is_wholly_uncompared(resource)
-
-
-def _is_nested(resource: ResourceResult) -> bool:
-    return resource.outcome is Outcome.SKIPPED and resource.resource_type == NESTED_STACK_TYPE
-
-
-def format_summary(report: StackReport) -> StyledLine:
-    """Format the summary line, with a check mark only for a complete, clean scan."""
-    verdict, style = _build_verdict(report)
-    return StyledLine(
-        f"{_SYMBOLS[style]} {format_stack(report)}: {verdict} — {format_coverage(report)}", style
-    )
-
-
-def _build_verdict(report: StackReport) -> tuple[str, Style]:
-    counts = []
-    if drifted := _filter_by_outcome(report, Outcome.DRIFTED):
-        counts.append(f"{_format_count(drifted, 'resource')} drifted")
-    if deleted := _filter_by_outcome(report, Outcome.DELETED):
-        counts.append(f"{len(deleted)} deleted")
-    if counts:
-        return ", ".join(counts), "bad"
-
-    if differing := {finding.logical_id for finding in report.findings if not finding.suppression}:
-        return f"{_format_count(differing, 'resource')} with findings that --strict counts as drift", "warn"
-    if not any(map(_is_compared, report.resources)):
-        return "no drift detected, but NOTHING was compared", "warn"
-
-    verdict = "no drift detected"
-    if report.findings:
-        verdict = f"no drift apart from {_format_count(report.findings, 'suppressed finding')}"
-    is_tolerated = any(item.suppression and item.suppression.is_exception for item in report.findings)
-    if is_tolerated or any(map(_has_gap, report.resources)):
-        return verdict, "warn"
-    return verdict, "good"
-
-
-def _is_compared(resource: ResourceResult) -> bool:
-    """Return whether any part of a resource without drift was compared, here or in a report of its own."""
-    return resource.outcome is Outcome.CLEAN or _is_partly_compared(resource) or _is_nested(resource)
-
-
-def _has_gap(resource: ResourceResult) -> bool:
-    return bool(resource.gaps or resource.cause) or resource.outcome is Outcome.NOT_SUPPORTED
-
-
-def format_stack(report: StackReport) -> str:
-    """Format `Shop (eu-west-1)`, with the account if the report has one."""
-    location = escape_controls(report.ref.region) or "region unknown"
-    if report.account:
-        location += f", account {report.account}"
-    return f"{escape_controls(report.ref.name)} ({location})"
-
-
-def format_coverage(report: StackReport) -> str:
-    """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
-    partly = [r for r in report.resources if r.cause or (r.gaps and not is_checked(r))]
-    unsupported = _filter_by_outcome(report, Outcome.NOT_SUPPORTED)
-    skipped = _filter_by_outcome(report, Outcome.SKIPPED)
-    attempted = [r for r in report.resources if r.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)]
-    fully_checked = len(attempted) - len(partly)
-    if partly:
-        failed = sum(map(_is_wholly_uncompared, partly))
-        kinds = []
-        if len(partly) > failed:
-            kinds.append(f"{len(partly) - failed} only partially compared")
-        if failed:
-            kinds.append(f"{failed} not compared at all")
-        text = f"{fully_checked} of {_format_count(attempted, 'resource')} fully checked ({', '.join(kinds)})"
-    elif attempted:
-        text = f"{_format_count(attempted, 'resource')} checked"
-    else:
-        text = f"0 of {_format_count(report.resources, 'resource')} checked"
-
-    extra = []
-    if unsupported:
-        extra.append(f"{len(unsupported)} unsupported")
-    nested = list(filter(_is_nested, skipped))
-    if skipped != nested:
-        extra.append(f"{len(skipped) - len(nested)} skipped")
-    if nested:
-        extra.append(f"{_format_count(nested, 'nested stack')} reported separately")
-    if attempted or not extra:
-        return ", ".join([text, *extra])
-    return f"{text} ({', '.join(extra)})"
-
-
-def _format_count(items: Sized, noun: str) -> str:
-    if len(items) == 1:
-        return f"1 {noun}"
-    return f"{len(items)} {noun}s"

@@ -12,7 +12,7 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
-from coordinate_fleet.listings import create_discovery_clients
+from coordinate_fleet.clients import create_discovery_clients
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.model import SeverityLevel

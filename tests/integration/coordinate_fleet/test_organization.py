@@ -13,7 +13,7 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.fleet import discovery
+from driftwarden.fleet import member_accounts
 from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -81,7 +81,7 @@ def test_a_missing_management_template_alerts_once_with_the_fix(organization: Or
 def test_an_upgrade_loses_no_stack_while_the_stack_sets_are_replaced(
     organization: Organization, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(discovery, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
     organization.is_delegated, organization.denied = True, {MANAGEMENT}
     assert organization.run() == ([FIRST, SECOND], [])
     organization.denied = {MANAGEMENT, FIRST, SECOND}
@@ -101,7 +101,7 @@ def test_a_new_account_alerts_once_after_the_stack_set_had_time(
     organization.denied = {SECOND}
     assert organization.run() == ([FIRST], [])
     assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["gaps"]) == 1
-    monkeypatch.setattr(discovery, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
     _, (alert,) = organization.run()
     (message,) = list_messages(alert)
     assert SECOND in message

@@ -14,8 +14,8 @@ from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from driftwarden.core.findings import Finding
+from driftwarden.findings.destroyed import close_if_destroyed
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.lifecycle import close_if_destroyed
 from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.store import StoredRecord
 from driftwarden.reports.document import ScanReport

@@ -1,0 +1,39 @@
+"""Updates a fleet's list of member accounts. A unit that cannot be listed keeps its earlier accounts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from datetime import datetime, timedelta
+from itertools import chain
+from typing import Final
+
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.fleet.inventory import (
+    DiscoveryFailure,
+    MemberAccounts,
+)
+
+_ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
+"""Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""
+
+
+def refresh_accounts(
+    parents: Iterable[str],
+    list_roles: Callable[[str, list[str]], list[str]],
+    previous: MemberAccounts,
+    now: datetime,
+    redact: Callable[[str], str],
+) -> MemberAccounts:
+    """List the accounts of each organization or unit. `list_roles` also gets its previous roles."""
+    roles = {parent: previous.get_roles(parent) for parent in parents}
+    failures = []
+    for parent, expected in roles.items():
+        try:
+            roles[parent] = list_roles(parent, expected)
+        except DriftwardenError as error:
+            failures.append(DiscoveryFailure(source=f"the accounts of {parent}", reason=redact(str(error))))
+    added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
+    added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
+    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}
+    return MemberAccounts(roles=roles, added_at=recent, failures=failures)
