@@ -67,7 +67,7 @@ def build_physical_id(spec: ResourceType) -> str:
     if spec.name in PHYSICAL_IDS:
         return PHYSICAL_IDS[spec.name]
     parts = [_ARN, "two", "3", "4"]
-    count = spec.id_parts or len(parts)
+    count = spec.id_part_count or len(parts)
     return "|".join(parts[:count])
 
 

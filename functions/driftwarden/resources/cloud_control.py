@@ -75,7 +75,7 @@ def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
     """Join the values of the type's primary identifier with pipes."""
     parts = [_find_identifier_part(update, name) for name in names]
     # If a one-part identifier is found nowhere, the physical id is used, unless it is composite.
-    if len(parts) == 1 and parts[0] is ABSENT and len(update.parts) == 1:
+    if len(parts) == 1 and parts[0] is ABSENT and len(update.id_parts) == 1:
         parts = [update.id]
     if not parts or not all(isinstance(part, str) and part for part in parts):
         missing = ", ".join(name for name, part in zip(names, parts, strict=True) if part is ABSENT)

@@ -182,6 +182,6 @@ def test_what_aws_creates_is_implicit_and_a_lookalike_is_not(
 def test_only_multi_az_clusters_create_their_instances(engine: str, *, expected: bool) -> None:
     parent = find_parent_type("AWS::RDS::DBCluster")
     assert parent
-    (is_implied,) = (item.is_implied for item in parent.children if item.is_implied)
+    (is_side_effect,) = (item.is_side_effect for item in parent.children if item.is_side_effect)
     read: Any = SimpleNamespace(properties={"Engine": engine})
-    assert is_implied({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected
+    assert is_side_effect({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected

@@ -20,7 +20,7 @@ from driftwarden.resources import registry
 from driftwarden.resources.schema import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
 from scripts.generate.service_models import find_shape, get_operation_model
 from tests.support.resources.declarations import (
     UNLISTED_IAM_ACTIONS,
@@ -76,7 +76,7 @@ def list_request_fields(spec: ResourceType, write: Write | TagWrite | ListWrite,
     if isinstance(write, TagWrite):
         tags_path, keys_path = get_tag_fields(spec, write)
         return [keys_path] if operation == write.untag and operation != write.tag else [tags_path]
-    if write.style == "changes":
+    if write.body is RequestBody.PATCH_OPERATIONS:
         return [write.request_path]
     return (
         []
@@ -116,7 +116,9 @@ def test_required_request_fields_are_sent(spec: ResourceType) -> None:
                 *(m.partition(".")[0] for m in list_request_fields(spec, write, operation)),
             }
             added = isinstance(write, ListWrite) and operation == write.add and not write.add_path
-            completed = isinstance(write, Write) and write.style == "bare" and write.finalize_request
+            completed = (
+                isinstance(write, Write) and write.body is RequestBody.CUSTOM and write.finalize_request
+            )
             assert added or completed or set(shape.required_members) <= sent, operation
 
 

@@ -10,7 +10,7 @@ from driftwarden.compare.severity.values import parse_number
 from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import SchemaPath
-from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup
+from driftwarden.resources.spec.siblings import ChainedLookup, ScalingRange, SiblingLookup
 
 
 def is_in_scaling_range(
@@ -26,9 +26,9 @@ def is_in_scaling_range(
     # The resource's own stack comes first, so that the others are read only if needed.
     stacks: tuple[SiblingLookup, ...] = (context, ChainedLookup(context, context.other_stacks))
     for stack in stacks:
-        for low, high in _find_ranges(record, stack, schema_path, element):
-            minimum = parse_number(low)
-            maximum = parse_number(high)
+        for bounds in _find_ranges(record, stack, schema_path, element):
+            minimum = parse_number(bounds.minimum)
+            maximum = parse_number(bounds.maximum)
             if minimum is not None and maximum is not None and minimum <= value <= maximum:
                 return True
     return False
@@ -59,11 +59,11 @@ def is_element_scaled(
 
 def _find_ranges(
     record: ResourceState, context: SiblingLookup, schema_path: SchemaPath, element: Any
-) -> Iterator[tuple[Any, Any]]:
-    """Yield each (minimum, maximum). A range with selectors applies only to the elements they match."""
+) -> Iterator[ScalingRange]:
+    """Yield the ranges that apply to a number, given the list element that contains it."""
     get_ranges = get_type_rules(record.resource_type).autoscaled_by.get(schema_path)
     if get_ranges is None:
         return
-    for low, high, *selectors in get_ranges(record, context):
-        if all(matches(element) for matches in selectors):
-            yield low, high
+    for bounds in get_ranges(record, context):
+        if bounds.applies_to(element):
+            yield bounds

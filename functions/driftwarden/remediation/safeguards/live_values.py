@@ -110,7 +110,7 @@ class LiveValueChecker:
             )
         if self._lacks_child[collection]:
             yield _REPLACES
-        if not isinstance(collection.removal, str) and not collection.removal.in_bulk:
+        if not isinstance(collection.removal, str) and not collection.removal.allows_bulk_revert:
             reason = "it may carry traffic or cannot be recreated identically"
             yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
 

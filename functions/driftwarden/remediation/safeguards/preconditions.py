@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
-from typing import Final
 
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON, find_gaps
@@ -29,9 +28,6 @@ from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import select_reader, select_writer
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
-
-_STYLES_THAT_SEND_ALL: Final = frozenset({"whole", "put"})
-"""The styles of a `Write` whose request also has the properties that did not drift."""
 
 
 def find_blockers(
@@ -88,7 +84,7 @@ def _may_replace(record: ResourceState, name: str, path: Path) -> bool:
     # inside one of them.
     spec = select_writer(record, name)
     for write in spec.writes:
-        if isinstance(write, Write) and write.style in _STYLES_THAT_SEND_ALL:
+        if isinstance(write, Write) and write.resends_unchanged:
             names = {key.partition(".")[0] for key in get_written_properties(spec, write)}
             is_sent_with_others = {name} < names
             if is_sent_with_others and (len(path) == 1 or path[0] in names):
@@ -146,6 +142,4 @@ def _is_one_request(write: AnyWrite) -> bool:
     """Return whether a write's properties are inseparable. Custom writes are assumed to be."""
     if isinstance(write, CustomWrite):
         return not write.writes_all_properties
-    return isinstance(write, Write) and (
-        write.style in _STYLES_THAT_SEND_ALL or write.finalize_request is not None
-    )
+    return isinstance(write, Write) and (write.resends_unchanged or write.finalize_request is not None)

@@ -1,9 +1,4 @@
-"""Look up which properties a type's declared writes can set or unset, and in which request fields.
-
-A write's `style` matters here in three ways. A `bare` request, such as a start or stop, has no property.
-A `changes` request names properties by pointers such as `/description`. A `whole` or `put` request replaces
-all its properties, so it can unset one by leaving it out.
-"""
+"""Look up which properties a type's declared writes can set or unset, and in which request fields."""
 
 from __future__ import annotations
 
@@ -16,7 +11,15 @@ from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.converters import Converter
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import (
+    AnyWrite,
+    CustomWrite,
+    ListWrite,
+    RequestBody,
+    TagWrite,
+    Write,
+    as_is,
+)
 
 
 class RequestField(NamedTuple):
@@ -50,11 +53,11 @@ def get_removed_paths(spec: ResourceType, write: AnyWrite) -> list[str]:
 
 def map_request_fields(spec: ResourceType, write: Write) -> dict[str, RequestField]:
     """Map property paths to their request fields. Raises LookupError if a serializer is missing."""
-    if write.style == "bare":
+    if write.body is RequestBody.CUSTOM:
         return {}
 
     prefix = ""
-    if write.style == "changes":
+    if write.body is RequestBody.PATCH_OPERATIONS:
         prefix = "/"
     elif write.request_path:
         prefix = f"{write.request_path}."
@@ -82,7 +85,8 @@ def _can_unset(prop: Prop) -> bool:
 def _unsets(write: AnyWrite, prop: Prop) -> bool:
     """Return whether a write can take a property back to having no value."""
     if isinstance(write, Write):
-        return write.style in {"whole", "put", "bare"} or prop.reset_value is not ABSENT
+        # A request that replaces all its properties can unset one by leaving it out.
+        return write.resends_unchanged or write.body is RequestBody.CUSTOM or prop.reset_value is not ABSENT
     if isinstance(write, CustomWrite):
         return write.can_unset
     return not isinstance(write, ListWrite) or bool(write.remove)

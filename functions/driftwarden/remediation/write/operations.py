@@ -1,14 +1,4 @@
-"""Send the requests of one plain write or tag write.
-
-A plain `Write` calls one operation, and its `style` says what the request contains:
-
-    patch: Only the drifted properties.
-    whole: All properties of the write. Those without drift have their live values.
-    put: The same, without the unset properties.
-    each: One drifted property per request.
-    bare: No property, as in a start or stop operation.
-    changes: A list of patch operations, as API Gateway takes them.
-"""
+"""Send the requests of one plain write or tag write."""
 
 from __future__ import annotations
 
@@ -32,7 +22,7 @@ from driftwarden.remediation.write.requests import build_request, serialize_valu
 from driftwarden.remediation.write.update import UpdateContext, is_unset
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,21 +56,21 @@ def send_tags(write: TagWrite, update: UpdateContext) -> None:
 
 
 def send_write(write: Write, update: UpdateContext) -> None:
-    """Send the requests of one write, in the form that `Write.style` describes."""
+    """Send the requests of one write, in the form that `Write.body` describes."""
     # The write may be the delete call of a property that must be unset. That request has no values.
     if any(update.differs(path) and update.is_unset(path) for path in get_removed_paths(update.spec, write)):
         send_request(write, update, update.fill(write.params), {})
-    if write.style == "bare":
+    if write.body is RequestBody.CUSTOM:
         if any(map(update.differs, get_written_properties(update.spec, write))):
             send_request(write, update, update.fill(write.params), {})
         return
 
     values = list(_iter_request_values(write, update))
-    if write.style == "each":
+    if write.body is RequestBody.ONE_PROPERTY_PER_REQUEST:
         for item in values:
             with record_withheld(update, item.path):
                 _send_one(write, update, item.member, item.value)
-    elif write.style == "changes" and values:
+    elif write.body is RequestBody.PATCH_OPERATIONS and values:
         run_check(write, update)
         if operations := list(_iter_patch_operations(write, update, values)):
             send_request(write, update, update.fill(write.params), {write.request_path: operations})
@@ -91,7 +81,7 @@ def send_write(write: Write, update: UpdateContext) -> None:
 def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[_RequestValue]:
     """Yield each value that the write must send."""
     targets = map_request_fields(update.spec, write)
-    send_all = write.style in {"whole", "put"} and any(update.differs(path) for path in targets)
+    send_all = write.resends_unchanged and any(update.differs(path) for path in targets)
     for path, target in targets.items():
         drifted = update.differs(path)
         if path in update.omitted or not (drifted or send_all):
@@ -108,7 +98,7 @@ def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[_Reque
 def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
     """Return the request form of a value, or ABSENT to omit it."""
     if is_unset(value):
-        if write.style == "put":
+        if write.body is RequestBody.ALL_CONFIGURED_PROPERTIES:
             return ABSENT
         value = prop.reset_value
     if value is ABSENT or value is None:

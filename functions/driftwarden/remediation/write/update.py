@@ -80,7 +80,7 @@ class UpdateContext:
         self.read_context = read_context
         self.record: ResourceState = read_context.record
         self.id = read_context.id
-        self.parts = read_context.parts
+        self.id_parts = read_context.id_parts
         self.region = read_context.region
         self.live = live
         self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, read_context)
@@ -118,7 +118,7 @@ class UpdateContext:
         other.read_context = ReadContext(spec, record, source.access, source.siblings, source.properties)
         other.read_context.prefetch_cache = source.prefetch_cache
         other.id = other.read_context.id
-        other.parts = other.read_context.parts
+        other.id_parts = other.read_context.id_parts
         other._declared_operations = _index_operations(spec)
         other._needs_main_call = True
         return other

@@ -38,7 +38,7 @@ CERTIFICATE_AUTHORITY = ParentType(
                     "AWS::RAM::ResourceShare",
                     parent="ResourceArns",
                     creates=_is_share_policy,
-                    is_implied=True,
+                    is_side_effect=True,
                 ),
             ),
             created_by="PutPolicy",

@@ -1,7 +1,7 @@
 """Application Auto Scaling.
 
 A scalable target lets AWS change a number of another resource, such as the task count of an ECS service. A
-live number within one of the (lowest, highest) ranges that `scaled_by` finds is not drift.
+live number within one of the ranges that `scaled_by` finds is not drift.
 """
 
 from __future__ import annotations
@@ -58,9 +58,9 @@ def scaled_by(dimension: str, owns: Callable[[ResourceState, str], bool]) -> Sca
             for low, high in _list_ranges(target):
                 # The range of a DynamoDB index applies only to that element of the table's index list.
                 if index_name:
-                    yield low, high, MatchByField("IndexName", index_name)
+                    yield ScalingRange(low, high, MatchByField("IndexName", index_name))
                 else:
-                    yield low, high
+                    yield ScalingRange(low, high)
 
     return find_ranges
 
@@ -136,7 +136,7 @@ _TARGET_CHILDREN = (
             Write("DeleteScalingPolicy", {**_TARGET, "PolicyName": "{child.PolicyName}"}),
             resources=_TARGET_ARNS,
             warning="the target no longer scales on this policy",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(
@@ -154,7 +154,7 @@ _TARGET_CHILDREN = (
             Write("DeleteScheduledAction", {**_TARGET, "ScheduledActionName": "{child.ScheduledActionName}"}),
             resources=_TARGET_ARNS,
             warning="the target no longer scales on this schedule",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND_CODES = ("TrailNotFoundException",)
 _INSIGHTS_UNSUPPORTED = "InvalidParameterException: Unknown CloudTrail action"
@@ -51,19 +51,19 @@ def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) 
 
 _UPDATE = Write("UpdateTrail", {"Name": "{id}"})
 # The log group and its role must be sent together.
-_DELIVER = Write("UpdateTrail", {"Name": "{id}"}, style="whole")
+_DELIVER = Write("UpdateTrail", {"Name": "{id}"}, body=RequestBody.ALL_PROPERTIES)
 _SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, finalize_request=_prefer_advanced_selectors)
 _INSIGHTS = Write("PutInsightSelectors", {"TrailName": "{id}"})
 _START = Write(
     "StartLogging",
     {"Name": "{id}"},
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: update.get_desired("IsLogging") is True,
 )
 _STOP = Write(
     "StopLogging",
     {"Name": "{id}"},
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: update.get_desired("IsLogging") is False,
 )
 _TAGS = TagWrite(

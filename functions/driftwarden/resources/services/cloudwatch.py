@@ -22,7 +22,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _SINGLE_METRIC_FIELDS: Final = (
     "MetricName",
@@ -43,7 +43,7 @@ def _check_not_target_tracking(update: ResourceUpdate) -> None:
 _PUT = Write(
     "PutMetricAlarm",
     {"AlarmName": "{id}"},
-    style="put",
+    body=RequestBody.ALL_CONFIGURED_PROPERTIES,
     check=_check_not_target_tracking,
 )
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.AlarmArn}"})
@@ -138,13 +138,13 @@ _ALARM_NAMES: Final = {"AlarmNames": ["{id}"]}
 _ENABLE_ACTIONS = Write(
     "EnableAlarmActions",
     _ALARM_NAMES,
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: update.get_desired("ActionsEnabled") is not False,
 )
 _DISABLE_ACTIONS = Write(
     "DisableAlarmActions",
     _ALARM_NAMES,
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: update.get_desired("ActionsEnabled") is False,
 )
 

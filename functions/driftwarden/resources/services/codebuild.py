@@ -26,7 +26,7 @@ from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TER
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import CustomWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _SOURCE: Final = pick_camel(
     "Type",
@@ -196,7 +196,9 @@ _UPDATE_SOURCE = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_u
 # Each `Write` is a request of its own, with only the properties that name it.
 _UPDATE_ENVIRONMENT = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
 _SETTINGS = Write("UpdateProject", _ID_PARAMS)
-_UPDATE_VISIBILITY = Write("UpdateProjectVisibility", {"projectArn": "{main.arn}"}, style="whole")
+_UPDATE_VISIBILITY = Write(
+    "UpdateProjectVisibility", {"projectArn": "{main.arn}"}, body=RequestBody.ALL_PROPERTIES
+)
 _UPDATE_WEBHOOK = CustomWrite(_update_webhook, ("CreateWebhook", "UpdateWebhook", "DeleteWebhook"))
 
 

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _NOT_FOUND_CODES = ("RepositoryNotFoundException",)
 
@@ -87,7 +87,7 @@ def _resolve_lambda_pull_statement(value: ControlledValue) -> Any:
     return {**expected, "Statement": [*known, *added]}
 
 
-_MUTABILITY = Write("PutImageTagMutability", {"repositoryName": "{id}"}, style="whole")
+_MUTABILITY = Write("PutImageTagMutability", {"repositoryName": "{id}"}, body=RequestBody.ALL_PROPERTIES)
 _TAGS = TagWrite("TagResource", "UntagResource", {"resourceArn": "{repositoryArn}"})
 
 REPOSITORY = ResourceType(

@@ -27,7 +27,7 @@ from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _FILE_SYSTEM_NOT_FOUND = ("FileSystemNotFound",)
 _MOUNT_TARGET_NOT_FOUND = ("MountTargetNotFound",)
@@ -53,7 +53,7 @@ def _split_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]
 _THROUGHPUT = Write(
     "UpdateFileSystem",
     {"FileSystemId": "{id}"},
-    style="whole",
+    body=RequestBody.ALL_PROPERTIES,
     wait_until=_is_available,
 )
 # The Archive storage class requires elastic throughput (PutLifecycleConfiguration reference).

@@ -2,7 +2,7 @@
 
 An access entry that no stack declares is reported as added, with two exceptions. Entries of service-linked
 roles are ignored (`is_implicit`). Those that EKS creates for the cluster's creator or for a declared role are
-reported as not compared (`is_implied`).
+reported as not compared (`is_side_effect`).
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def _find_creator_entry(read: ChildRead) -> Child | None:
     return None
 
 
-def _is_implied_entry(entry: Child, read: ChildRead) -> bool:
+def _is_side_effect_entry(entry: Child, read: ChildRead) -> bool:
     if _is_node_entry(entry):
         return bool(entry["principalArn"] == read.get("props.ComputeConfig.NodeRoleArn"))
     return entry == _find_creator_entry(read)
@@ -125,24 +125,24 @@ _ACCESS_ENTRIES = ChildCollection(
             values=pair_sets("AccessPolicies[*].PolicyArn", "AccessPolicies[*].AccessScope", camel_case=True),
         ),
         # EKS creates the entries of these roles (Amazon EKS User Guide, "Create access entries").
-        DeclaredBy("AWS::EKS::Capability", parent="ClusterName", keys="RoleArn", is_implied=True),
+        DeclaredBy("AWS::EKS::Capability", parent="ClusterName", keys="RoleArn", is_side_effect=True),
         DeclaredBy(
             "AWS::EKS::FargateProfile",
             parent="ClusterName",
             keys="PodExecutionRoleArn",
             child_key=_get_node_role,
-            is_implied=True,
+            is_side_effect=True,
         ),
         DeclaredBy(
             "AWS::EKS::Nodegroup",
             parent="ClusterName",
             keys="NodeRole",
             child_key=_get_node_role,
-            is_implied=True,
+            is_side_effect=True,
         ),
     ),
     is_implicit=lambda entry, read: not _is_node_entry(entry) and _is_service_entry(entry, read),
-    is_implied=_is_implied_entry,
+    is_side_effect=_is_side_effect_entry,
     created_by="CreateAccessEntry",
     effect="An added access entry lets a principal use the Kubernetes API",
     removal=Removal(
@@ -150,7 +150,7 @@ _ACCESS_ENTRIES = ChildCollection(
         resources=("{child.accessEntryArn}",),
         warning="the principal loses its access to the cluster",
         refuse=_get_removal_refusal,
-        in_bulk=True,
+        allows_bulk_revert=True,
     ),
 )
 

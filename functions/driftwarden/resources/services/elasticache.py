@@ -90,7 +90,7 @@ def _list_reboots(record: ResourceState, stack: SiblingLookup) -> list[tuple[str
 _REBOOT = FollowUp(
     "parameters of the type requires-reboot keep their old values until a reboot, which empties the cache",
     _list_reboots,
-    only=("CacheParameterGroupName", "Properties"),
+    needed_for=("CacheParameterGroupName", "Properties"),
 )
 PARAMETER_GROUP = ResourceType(name="AWS::ElastiCache::ParameterGroup", follow_up=_REBOOT)
 

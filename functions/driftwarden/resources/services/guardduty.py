@@ -78,7 +78,7 @@ def _build_collection(name: str, kind: str, key: str, effect: str) -> ChildColle
             Write(f"Delete{kind}", {**_DETECTOR, key: f"{{child.{key}}}"}),
             resources=(build_arn_template("guardduty", f"detector/{{id}}/{kind.lower()}/{{child.{key}}}"),),
             warning="GuardDuty reports the matching activity again",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     )
 

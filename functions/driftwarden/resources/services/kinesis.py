@@ -17,7 +17,7 @@ from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
@@ -38,10 +38,10 @@ def _read_shard_count(context: ResourceRead) -> object:
     return context.get("summary.OpenShardCount", listed)
 
 
-def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+def _get_on_demand_range(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
     """Allow any shard count in on-demand mode, where Cloud Control still returns one."""
     if record.baseline.get("StreamModeDetails") == {"StreamMode": "ON_DEMAND"}:
-        yield 1, float("inf")
+        yield ScalingRange(1, float("inf"))
 
 
 def _read_encryption(context: ResourceRead) -> dict[str, Any]:

@@ -28,7 +28,7 @@ from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
 
 _NOT_FOUND = ("NotFoundException",)
 _DELETED_ROLE_SESSION = re.compile(r"AROA[A-Z0-9]+:[^:]+")
@@ -81,13 +81,16 @@ def _serialize_tags(tags: list[dict[str, str]]) -> list[dict[str, str]]:
 
 
 # Enable first and disable last, because a disabled key rejects most other calls.
-_ENABLE = Write("EnableKey", {"KeyId": "{id}"}, style="bare", when=_should_be_enabled)
+_ENABLE = Write("EnableKey", {"KeyId": "{id}"}, body=RequestBody.CUSTOM, when=_should_be_enabled)
 _KEY_DESCRIPTION = Write("UpdateKeyDescription", {"KeyId": "{id}"})
 _ROTATE = CustomWrite(_set_rotation, ("EnableKeyRotation", "DisableKeyRotation"))
 _TAGS = TagWrite("TagResource", "UntagResource", {"KeyId": "{id}"}, serialize_tags=_serialize_tags)
 _KEY_POLICY = Write("PutKeyPolicy", {"KeyId": "{id}", "PolicyName": "default"})
 _DISABLE = Write(
-    "DisableKey", {"KeyId": "{id}"}, style="bare", when=lambda update: not _should_be_enabled(update)
+    "DisableKey",
+    {"KeyId": "{id}"},
+    body=RequestBody.CUSTOM,
+    when=lambda update: not _should_be_enabled(update),
 )
 
 
@@ -135,7 +138,7 @@ _KEY_CHILDREN = (
             Write("RevokeGrant", {"KeyId": "{name}", "GrantId": "{child.GrantId}"}),
             resources=(_KEY_ARN,),
             warning="the grantee can no longer use the key",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(

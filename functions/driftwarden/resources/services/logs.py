@@ -25,7 +25,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _STANDARD_ONLY = "ValidationException: This operation is only supported on the Standard log class"
 """Not in the API model. See turbot/steampipe-plugin-aws#2758."""
@@ -82,7 +82,7 @@ _RETENTION = Write("PutRetentionPolicy", {"logGroupName": "{id}"}, when=_has_ret
 _DELETE_RETENTION = Write(
     "DeleteRetentionPolicy",
     {"logGroupName": "{id}"},
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: not _has_retention(update),
 )
 _LOG_GROUP_DELETION_PROTECTION = Write("PutLogGroupDeletionProtection", {"logGroupIdentifier": "{id}"})
@@ -147,7 +147,7 @@ _LOG_GROUP_CHILDREN = (
             Write("DeleteMetricFilter", _FILTER),
             resources=_LOG_GROUP_ARNS,
             warning="alarms on the metric stop receiving data",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

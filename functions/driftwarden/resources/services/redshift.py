@@ -53,7 +53,7 @@ def _can_change_zone(value: ControlledValue) -> bool:
 _REBOOT = FollowUp(
     "static parameters keep their old values until a reboot, which is an outage",
     _list_reboots,
-    only=("ClusterParameterGroupName", "Parameters"),
+    needed_for=("ClusterParameterGroupName", "Parameters"),
 )
 
 CLUSTER = ResourceType(

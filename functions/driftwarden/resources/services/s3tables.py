@@ -119,12 +119,12 @@ TABLE_BUCKET = ResourceType(
 
 
 def _build_namespace_request(context: ResourceRead) -> Any:
-    if len(context.parts) != _NAMESPACE_PARTS or not all(context.parts):
+    if len(context.id_parts) != _NAMESPACE_PARTS or not all(context.id_parts):
         return ABSENT
-    arn = _validate_bucket_arn(context.parts[0])
+    arn = _validate_bucket_arn(context.id_parts[0])
     if arn is ABSENT:
         return arn
-    return {"tableBucketARN": arn, "namespace": context.parts[1]}
+    return {"tableBucketARN": arn, "namespace": context.id_parts[1]}
 
 
 NAMESPACE = ResourceType(
@@ -137,16 +137,16 @@ NAMESPACE = ResourceType(
 
 
 def _is_arn(context: ResourceRead) -> bool:
-    return context.id.startswith("arn:") and _TABLE_IN_ARN in context.id and len(context.parts) == 1
+    return context.id.startswith("arn:") and _TABLE_IN_ARN in context.id and len(context.id_parts) == 1
 
 
 def _build_table_request(context: ResourceRead) -> Any:
     if _is_arn(context):
         return {"tableArn": context.id}
-    if len(context.parts) < _TABLE_PARTS:
+    if len(context.id_parts) < _TABLE_PARTS:
         return ABSENT
 
-    bucket, namespace, name = context.parts[:_TABLE_PARTS]
+    bucket, namespace, name = context.id_parts[:_TABLE_PARTS]
     arn = _validate_bucket_arn(bucket)
     if arn is ABSENT:
         return arn
@@ -160,7 +160,7 @@ def _add_table_identity(response: Any, context: ResourceRead) -> Any:
     `bucket` is the bucket's ARN, and `in` is the namespace as text, where the API's `namespace` is a list.
     """
     if not _is_arn(context):
-        bucket, namespace, name = context.parts[:_TABLE_PARTS]
+        bucket, namespace, name = context.id_parts[:_TABLE_PARTS]
         return {"name": name, **response, "bucket": bucket, "in": namespace}
     if not response.get("name") or not response.get("namespace"):
         raise EmptyResponseError("s3tables:GetTable", "the table's name and namespace")

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.sources import ERROR_MESSAGE, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 
 _DEFAULT_GROUP = "default"
 
@@ -59,7 +59,7 @@ def _has_started(schedule: Properties) -> bool:
     return isinstance(start, str) and start < iso_time(datetime.now(UTC))
 
 
-_SCHEDULE = Write("UpdateSchedule", _build_update_params, style="whole")
+_SCHEDULE = Write("UpdateSchedule", _build_update_params, body=RequestBody.ALL_PROPERTIES)
 
 SCHEDULE = ResourceType(
     name="AWS::Scheduler::Schedule",

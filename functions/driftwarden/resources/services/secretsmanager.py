@@ -64,7 +64,10 @@ _SECRET_CHILDREN = (
         declared_by=(
             DeclaredBy("AWS::SecretsManager::ResourcePolicy", parent="SecretId"),
             DeclaredBy(
-                "AWS::MSK::BatchScramSecret", parent="SecretArnList", creates=_is_msk_policy, is_implied=True
+                "AWS::MSK::BatchScramSecret",
+                parent="SecretArnList",
+                creates=_is_msk_policy,
+                is_side_effect=True,
             ),
         ),
         created_by="PutResourcePolicy",

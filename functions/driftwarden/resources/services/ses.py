@@ -61,7 +61,7 @@ _POLICIES = ChildCollection(
         Write("DeleteEmailIdentityPolicy", {"EmailIdentity": "{id}", "PolicyName": "{child.PolicyName}"}),
         resources=(build_arn_template("ses", "identity/{id}"),),
         warning="the policy's grants and denials no longer apply",
-        in_bulk=True,
+        allows_bulk_revert=True,
     ),
 )
 

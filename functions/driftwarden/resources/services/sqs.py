@@ -28,7 +28,7 @@ from driftwarden.resources.spec.sources import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, decreases
-from driftwarden.resources.spec.writes import CustomWrite, Recreation, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, Recreation, RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND = (
     "AWS.SimpleQueueService.NonExistentQueue",
@@ -55,8 +55,10 @@ def _get_initial_managed_encryption(live: Properties) -> Any:
 
 
 _ATTRIBUTES = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes")
-# The two FIFO settings depend on each other, so style `whole` sends both if either drifted.
-_FIFO_THROUGHPUT = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, style="whole", request_path="Attributes")
+# The two FIFO settings depend on each other, so both are sent if either drifted.
+_FIFO_THROUGHPUT = Write(
+    "SetQueueAttributes", {"QueueUrl": "{id}"}, body=RequestBody.ALL_PROPERTIES, request_path="Attributes"
+)
 _TAGS = TagWrite("TagQueue", "UntagQueue", {"QueueUrl": "{id}"}, serialize_tags=tag_map)
 
 _QUEUE_CHILDREN = (

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.sources import BUG_REPORT
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _ENCRYPTED: Final = "SecureString"
 _PARAMETER = {"ResourceType": "Parameter", "ResourceId": "{id}"}
@@ -76,7 +76,7 @@ _TAGS = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _PARAMETER)
 _PUT = Write(
     "PutParameter",
     {"Name": "{id}", "Overwrite": True},
-    style="put",
+    body=RequestBody.ALL_CONFIGURED_PROPERTIES,
     check=_check_value_known,
     finalize_request=_clear_removed_fields,
 )

@@ -2,11 +2,6 @@
 
 For example, a KMS key is a parent, and its aliases are one collection of children. An alias that no stack
 declares is an addition, which a scan reports and a revert can remove.
-
-Two kinds of children are not additions, although no resource declares them:
-    implicit: It needs no check here, like a route table's local route. It is not reported.
-    implied: A declared resource causes it without describing it, like the access entry of an EKS node group.
-        It is reported as a gap, which means "not compared".
 """
 
 from __future__ import annotations
@@ -63,8 +58,8 @@ class DeclaredBy:
             Policies need none.
         creates: Replaces `keys` for children that AWS creates for the resource. Nothing else compares them,
             so it must check the child's content.
-        is_implied: Whether the child is a side effect of the resource, whose own scan does not compare it.
-            The child is then reported as a gap.
+        is_side_effect: Whether the resource causes the child, but its own scan does not compare it.
+            The child is then reported as not compared. An example is the access entry of an EKS node group.
     """
 
     resource_type: str
@@ -74,7 +69,7 @@ class DeclaredBy:
     ignore_case: bool = False
     values: ValuePairs | None = None
     creates: Callable[[ResourceState, Child], bool] | None = None
-    is_implied: bool = False
+    is_side_effect: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,8 +80,8 @@ class Removal:
         write: The request that removes the child.
         resources: Templates of the ARNs that IAM authorizes the requests against.
         warning: The consequence, shown in the plan.
-        in_bulk: Whether the child is a plain grant of access, or a setting that carries no traffic and can be
-            recreated. Other children are removed only when selected by path.
+        allows_bulk_revert: Whether the child is a plain grant of access, or a setting that carries no traffic
+            and can be recreated. Other children are removed only when selected by path.
         prepare: A request to send first. It is skipped if its parameters have no value.
         refuse: Returns the reason why this particular child cannot be removed, or an empty string.
         has_dependents: Whether AWS would delete other children with this one. It is checked immediately
@@ -97,7 +92,7 @@ class Removal:
     resources: tuple[str, ...]
     warning: str
     _: KW_ONLY
-    in_bulk: bool = False
+    allows_bulk_revert: bool = False
     prepare: Write | None = None
     refuse: Callable[[Child], str] | None = None
     has_dependents: Callable[[Child, ChildRead], bool] | None = None
@@ -140,8 +135,9 @@ class ChildCollection:
         omit: Fields left out of the reported definition because they change by themselves or are credentials.
         declared_by: The resource types that declare such a child.
         is_implicit: Whether AWS created the child, a property of the parent compares it, or it is being
-            deleted.
-        is_implied: Whether the parent's properties create the child without describing it. It is then a gap.
+            deleted. Such a child, like a route table's local route, is not reported.
+        is_side_effect: Whether the parent's properties create the child without describing it. It is then
+            reported as not compared.
         unless_reported: A property of the parent that also holds these children. The collection is skipped
             while that property has a finding.
         inline_list: A list property of the parent that also holds these children, but cannot be reverted.
@@ -167,7 +163,7 @@ class ChildCollection:
     omit: tuple[str, ...] = ()
     declared_by: tuple[DeclaredBy, ...] = ()
     is_implicit: Callable[[Child, ChildRead], bool] | None = None
-    is_implied: Callable[[Child, ChildRead], bool] | None = None
+    is_side_effect: Callable[[Child, ChildRead], bool] | None = None
     unless_reported: str = ""
     inline_list: str = ""
     skip_reason: Callable[[Properties], str] | None = None
@@ -313,6 +309,9 @@ def build_policy_collection(
         created_by=created_by,
         effect="An added resource policy changes who has access",
         removal=Removal(
-            delete, resources=(arn,), warning="the policy's grants and denials no longer apply", in_bulk=True
+            delete,
+            resources=(arn,),
+            warning="the policy's grants and denials no longer apply",
+            allows_bulk_revert=True,
         ),
     )

@@ -18,19 +18,19 @@ class FollowUp:
         text: A lower-case clause that says what happens without the step, and what to do.
         list_commands: Yields the arguments of each `aws` command, with an upper-case placeholder for what the
             stack does not declare. Yields nothing if the resource needs no step.
-        only: The top-level properties and child collections that need the step. Default: all.
-        excluded: Those that do not.
+        needed_for: The top-level properties and child collections that need the step. Default: all.
+        not_needed_for: Those that do not.
     """
 
     text: str
     list_commands: Callable[[ResourceState, SiblingLookup], Iterable[Sequence[str]]]
     _: KW_ONLY
-    only: tuple[str, ...] = ()
-    excluded: tuple[str, ...] = ()
+    needed_for: tuple[str, ...] = ()
+    not_needed_for: tuple[str, ...] = ()
 
     def list_steps(self, name: str, record: ResourceState, stack: SiblingLookup, region: str) -> list[str]:
         """Return `text: command` for each command that a change to the top-level `name` needs."""
-        if name in self.excluded or (self.only and name not in self.only):
+        if name in self.not_needed_for or (self.needed_for and name not in self.needed_for):
             return []
         commands = {
             shlex.join(("aws", *rest, "--region", region)) for rest in self.list_commands(record, stack)

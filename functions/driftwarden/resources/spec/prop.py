@@ -106,7 +106,7 @@ class Prop:
         request_path: Dotted request field below `Write.request_path`. Defaults to the property's name.
         serialize: Converts the property to its request value. Defaults to `convert.write`.
         unset: Value to send if the baseline has none. Defaults to `default`, then `empty`. ABSENT refuses the
-            revert, except that style `whole` omits the field (as `put` always does).
+            revert, but `RequestBody.ALL_PROPERTIES` omits the field (ALL_CONFIGURED_PROPERTIES always does).
         dependent_actions: IAM actions that the service checks or calls as the caller when it is set.
         warn: Warning for a revert that destroys data or weakens security.
         refuse: Why this property is not reverted; the resource's other properties still are. Create-only

@@ -18,7 +18,7 @@ class _ResourceContext(Protocol):
     def id(self) -> str: ...
 
     @property
-    def parts(self) -> list[str]:
+    def id_parts(self) -> list[str]:
         """The parts of a composite physical id, or a list of just the id."""
 
     @property

@@ -54,8 +54,23 @@ OwnedElementsFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterat
 For a property that is not a list, it yields the value that the sibling sets.
 """
 
-ScalingRange: TypeAlias = tuple[Any, Any] | tuple[Any, Any, MatchByField]
-"""Minimum and maximum. For a number inside a list, optionally the one element that the range applies to."""
+
+@dataclass(frozen=True, slots=True)
+class ScalingRange:
+    """The bounds of an autoscaled number. They come from templates, so they can be text or missing.
+
+    Attributes:
+        element: For a number inside a list, the one element that the range applies to. By default, all.
+    """
+
+    minimum: Any
+    maximum: Any
+    element: MatchByField | None = None
+
+    def applies_to(self, element: Any) -> bool:
+        """Return whether the range limits the number in this list element."""
+        return self.element is None or self.element(element)
+
 
 ScalingRangesFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterator[ScalingRange]]
 """Yields the ranges within which auto scaling may change a number."""
@@ -64,10 +79,10 @@ ScalingRangesFinder: TypeAlias = Callable[[ResourceState, SiblingLookup], Iterat
 def scaled_between(block: str, low: str, high: str) -> ScalingRangesFinder:
     """Declare that the service scales a number between the `low` and `high` fields of property `block`."""
 
-    def find_ranges(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+    def find_ranges(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
         settings = record.baseline.get(block)
         if isinstance(settings, Mapping):
-            yield settings.get(low, 0), settings.get(high)
+            yield ScalingRange(settings.get(low, 0), settings.get(high))
 
     return find_ranges
 

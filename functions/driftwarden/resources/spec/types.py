@@ -53,7 +53,7 @@ class ResourceType:
         evidence: Source of the property defaults that name no source of their own.
 
     Identifying a resource:
-        id_parts: Number of parts in a composite physical id. Ids with another count cannot be read.
+        id_part_count: Number of parts in a composite physical id. Ids with another count cannot be read.
         reader_id: Builds the reader's id for a CloudFormation resource (see `identity.py`). By default, a
             service reader gets CloudFormation's id, and Cloud Control gets the primary identifier.
         located_by: Properties or `List.*.Field` paths that readers need to find the resource. None may be
@@ -126,7 +126,7 @@ class ResourceType:
     evidence: str = ""
 
     # Identifying a resource
-    id_parts: int = 0
+    id_part_count: int = 0
     reader_id: Pattern = ""
     located_by: tuple[str, ...] = ()
     secret_id: bool = False

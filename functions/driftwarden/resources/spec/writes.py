@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import KW_ONLY, dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.converters import tag_list
@@ -21,25 +22,38 @@ def as_is(value: Any) -> Any:
     return value
 
 
+class RequestBody(Enum):
+    """What the request of a `Write` contains besides its `params`."""
+
+    DRIFTED_PROPERTIES = auto()
+    """For APIs that keep omitted fields."""
+
+    ALL_PROPERTIES = auto()
+    """Properties without drift have their live values. For APIs that reset omitted or linked fields."""
+
+    ALL_CONFIGURED_PROPERTIES = auto()
+    """Like ALL_PROPERTIES, but without the unset ones. For APIs that overwrite everything."""
+
+    ONE_PROPERTY_PER_REQUEST = auto()
+    """A drifted value goes in its own field, or in the placeholders `{member}` and `{value}` of `params`."""
+
+    PATCH_OPERATIONS = auto()
+    """For API Gateway. `Prop.request_path` is a JSON pointer, and `unset=None` removes the value."""
+
+    CUSTOM = auto()
+    """Only what `finalize_request` adds. A start or stop operation needs nothing."""
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Write:
     """An API operation that reverts properties, called only if one of them drifted.
 
     It sends the properties that name it as `write`. Used as a property's `remove`, it sends only `params`.
-    `style` selects the request body:
-
-        patch    only drifted properties; for APIs that keep omitted fields
-        whole    also undrifted ones, with live values; for APIs that reset omitted or linked fields
-        put      like `whole`, but omits unconfigured properties; for APIs that overwrite everything
-        each     one request per drifted property; the value goes in its field or in `{value}`
-        bare     only `params` and what `finalize_request` adds; for example start/stop operations
-        changes  patch operations; `Prop.request_path` is a JSON pointer, `unset=None` removes it
 
     Attributes:
         operation: API operation name.
-        params: Parameters that identify the resource, as in `Call`. Style `each` also provides `{member}` and
-            `{value}`.
-        style: See above.
+        params: Parameters that identify the resource, as in `Call`.
+        body: What the request contains besides `params`.
         request_path: Dotted request field that wraps the properties or patch operations.
         when: Condition for sending the request.
         check: Raises UpdateFailed if the request must not be sent. Like every check, it also runs before a
@@ -56,7 +70,7 @@ class Write:
     operation: str
     params: Mapping[str, Any] | Callable[[ResourceRead], Any] = field(default_factory=dict)
     _: KW_ONLY
-    style: Literal["patch", "whole", "put", "each", "bare", "changes"] = "patch"
+    body: RequestBody = RequestBody.DRIFTED_PROPERTIES
     request_path: str = ""
     when: Callable[[ResourceUpdate], bool] | None = None
     check: Callable[[ResourceUpdate], None] | None = None
@@ -66,6 +80,11 @@ class Write:
     already_applied_codes: tuple[str, ...] = ()
     service: str = ""
     action: str = ""
+
+    @property
+    def resends_unchanged(self) -> bool:
+        """Whether `body` also has the properties that did not drift."""
+        return self.body in (RequestBody.ALL_PROPERTIES, RequestBody.ALL_CONFIGURED_PROPERTIES)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

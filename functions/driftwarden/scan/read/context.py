@@ -55,7 +55,7 @@ class ReadContext:
         self.siblings = siblings
         self.region = access.region
         self.id = record.physical_id
-        self.parts = record.physical_id.split("|")
+        self.id_parts = record.physical_id.split("|")
         self.properties = record.properties
         if resolved_properties is not None:
             self.properties = resolved_properties
@@ -107,7 +107,7 @@ class ReadContext:
 
     def _resolve_root(self, head: str) -> Any:
         if head == "id":
-            return PhysicalId(self.id, self.parts)
+            return PhysicalId(self.id, self.id_parts)
         if head == "props":
             return self.properties
         if head == "region":

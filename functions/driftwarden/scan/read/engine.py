@@ -171,7 +171,7 @@ def _run_main_call(spec: ResourceType, context: ReadContext) -> Any:
     """
     call = spec.calls[0]
     params = context.fill(call.params)
-    has_valid_id = spec.id_parts in (0, len(context.parts))  # 0 allows any number of parts.
+    has_valid_id = spec.id_part_count in (0, len(context.id_parts))  # 0 allows any number of parts.
     if params is ABSENT or not has_valid_id:
         raise NotAddressableError(
             f"{context.record.logical_id} lacks a parameter for {spec.service}:{call.operation}"

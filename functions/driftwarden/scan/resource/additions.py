@@ -221,7 +221,9 @@ class AdditionScan:
         self._skipped.append(Gap(path=(collection.name,), cause=GapCause.UNRETURNED, reason=reason))
 
     def _exclude_implied(self, collection: ChildCollection, children: list[Child]) -> list[Child]:
-        implied = [c for c in children if collection.is_implied and collection.is_implied(c, self.read)]
+        implied = [
+            c for c in children if collection.is_side_effect and collection.is_side_effect(c, self.read)
+        ]
         self._add_implied(collection, implied, self.read.record)
         return [child for child in children if child not in implied]
 
@@ -252,7 +254,9 @@ class AdditionScan:
                 else:
                     self._owners[collection.name, collection.identify(child)] = owner, answer
                     remaining.append(child)
-            elif any(d.is_implied for d in collection.declared_by if d.resource_type == owner.resource_type):
+            elif any(
+                d.is_side_effect for d in collection.declared_by if d.resource_type == owner.resource_type
+            ):
                 self._add_implied(collection, [child], owner)
         return remaining
 

@@ -132,7 +132,7 @@ def test_every_follow_up_gives_a_command_without_related_resources() -> None:
     for spec in list_types():
         if spec.follow_up:
             record = make_record(spec.name.removeprefix("AWS::"), "id")
-            name = next(iter(spec.follow_up.only), "Any")
+            name = next(iter(spec.follow_up.needed_for), "Any")
             assert spec.follow_up.list_steps(name, record, STACK, "r"), spec.name
 
 

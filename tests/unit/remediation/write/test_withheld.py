@@ -22,7 +22,7 @@ from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.read.context import ReadContext
@@ -99,7 +99,12 @@ def test_full_write_sends_the_live_value_of_a_withheld_property(
     requests: tuple[Requests, Any],
 ) -> None:
     both = Prop(
-        write=Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes", style="whole"),
+        write=Write(
+            "SetQueueAttributes",
+            {"QueueUrl": "{id}"},
+            request_path="Attributes",
+            body=RequestBody.ALL_PROPERTIES,
+        ),
         serialize=str,
     )
     apply_update(
@@ -157,7 +162,12 @@ def test_placeholder_from_a_custom_write_is_withheld(requests: tuple[Requests, A
 def test_placeholder_from_a_converter_is_withheld(
     requests: tuple[Requests, Any],
 ) -> None:
-    write = Write("SetQueueAttributes", {"QueueUrl": "{id}"}, request_path="Attributes", style="each")
+    write = Write(
+        "SetQueueAttributes",
+        {"QueueUrl": "{id}"},
+        request_path="Attributes",
+        body=RequestBody.ONE_PROPERTY_PER_REQUEST,
+    )
     printed = Prop(write=write, serialize=lambda value: f"{SecretText(value)}")
     context = make_update(
         make_queue_type(A=printed, B=Prop(write=write, serialize=str)),

@@ -16,7 +16,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
 from tests.support.reverts.stubs import Requests, RunUpdate
 
 URL = "https://queue"
@@ -61,21 +61,27 @@ def test_patch_sends_only_drifted_values_serialized(run_update: RunUpdate) -> No
 
 def test_whole_write_includes_live_values(run_update: RunUpdate) -> None:
     calls = run_update(
-        make_queue_type(make_write(style="whole")), URL, live={"Delay": 5, "Size": 9}, desired={"Delay": 1}
+        make_queue_type(make_write(body=RequestBody.ALL_PROPERTIES)),
+        URL,
+        live={"Delay": 5, "Size": 9},
+        desired={"Delay": 1},
     )
     assert get_attributes(calls) == [{"Delay": "1", "Size": "9"}]
 
 
 def test_a_whole_write_leaves_out_what_was_not_set(run_update: RunUpdate) -> None:
     calls = run_update(
-        make_queue_type(make_write(style="whole")), URL, live={"Delay": 5, "Size": ""}, desired={"Delay": 1}
+        make_queue_type(make_write(body=RequestBody.ALL_PROPERTIES)),
+        URL,
+        live={"Delay": 5, "Size": ""},
+        desired={"Delay": 1},
     )
     assert get_attributes(calls) == [{"Delay": "1"}]
 
 
 def test_each_makes_one_request_per_drifted_property(run_update: RunUpdate) -> None:
     calls = run_update(
-        make_queue_type(make_write(style="each")),
+        make_queue_type(make_write(body=RequestBody.ONE_PROPERTY_PER_REQUEST)),
         URL,
         live={"Delay": 5, "Size": 9},
         desired={"Delay": 1, "Size": 2},
@@ -86,7 +92,7 @@ def test_each_makes_one_request_per_drifted_property(run_update: RunUpdate) -> N
 def test_write_without_drift_is_skipped(run_update: RunUpdate) -> None:
     assert (
         run_update(
-            make_queue_type(make_write(style="whole")),
+            make_queue_type(make_write(body=RequestBody.ALL_PROPERTIES)),
             URL,
             live={"Delay": 5, "Policy": 1},
             desired={"Policy": 2},
@@ -352,7 +358,7 @@ def test_empty_finalized_request_is_skipped(run_update: RunUpdate) -> None:
 
 @pytest.mark.parametrize("desired", [1, ""])
 def test_a_bare_write_sends_no_value(run_update: RunUpdate, desired: object) -> None:
-    write = Write("PurgeQueue", {"QueueUrl": "{id}"}, style="bare")
+    write = Write("PurgeQueue", {"QueueUrl": "{id}"}, body=RequestBody.CUSTOM)
     assert run_update(make_queue_type(write), URL, live={"Policy": 5}, desired={"Policy": 1}) == []
     assert run_update(make_queue_type(write), URL, live={"Delay": 5}, desired={"Delay": desired}) == [
         ("PurgeQueue", {"QueueUrl": URL})
@@ -508,7 +514,7 @@ def test_polling_timeout_fails(run_update: RunUpdate) -> None:
         (make_queue_type(make_write()), "Delay", "", "no way to unset it"),
         (make_queue_type(make_write()), "Delay", 1, ""),
         (make_type_with_unset(3), "Delay", "", ""),
-        (make_queue_type(make_write(style="whole")), "Delay", "", ""),
+        (make_queue_type(make_write(body=RequestBody.ALL_PROPERTIES)), "Delay", "", ""),
         (make_type_with_delete(), "Delay", "", ""),
         (
             make_queue_type(CustomWrite(lambda update: None, can_unset=False)),

@@ -143,7 +143,7 @@ REST_API_CHILDREN = (
                 "arn:{partition}:apigateway:{region}::/usageplans/{child.usagePlanId}/keys/{child.id}",
             ),
             warning="the key is kept, but loses access to every API in the usage plan",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(

@@ -106,7 +106,7 @@ METHOD = ResourceType(
     reader_id="{props.RestApiId}|{props.ResourceId}|{props.HttpMethod}",
     console_page="apigateway/main/apis/{props.RestApiId}/resources?api={props.RestApiId}",
     camel_case_api=True,
-    id_parts=3,
+    id_part_count=3,
     not_found_codes=shared.NOT_FOUND_CODES,
     calls=(Call("GetMethod", _ID_PARAMS),),
     to_capture_format={"Integration": to_captured_integration, "MethodResponses": to_captured_responses},

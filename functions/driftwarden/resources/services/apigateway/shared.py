@@ -9,7 +9,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers, get_text
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 
 NOT_FOUND_CODES: Final = ("NotFoundException",)
 REST_API: Final = "{props.RestApiId}"
@@ -17,7 +17,7 @@ REST_API: Final = "{props.RestApiId}"
 
 def build_patch_write(operation: str, params: Mapping[str, str]) -> Write:
     """Declare an API Gateway update that takes `patchOperations`."""
-    return Write(operation, params, style="changes", request_path="patchOperations")
+    return Write(operation, params, body=RequestBody.PATCH_OPERATIONS, request_path="patchOperations")
 
 
 def build_arn(path: str, context: ResourceRead) -> str:
@@ -60,5 +60,5 @@ def require_deployment(*excluded: str) -> FollowUp:
         "a stage serves its last deployment, so unless its DeploymentId is reverted too, deploy the API and "
         "accept the new id",
         _list_deploy_commands,
-        excluded=excluded,
+        not_needed_for=excluded,
     )

@@ -33,7 +33,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 
 def _read_method_settings(context: ResourceRead) -> Any:
@@ -118,7 +118,7 @@ def _remove_method_settings(update: ResourceUpdate, request: dict[str, Any]) -> 
     return {**request, "patchOperations": [{"op": "remove", "path": f"/{key}"} for key in keys]}
 
 
-_REMOVE_METHOD_SETTINGS = replace(_STAGE, style="bare", finalize_request=_remove_method_settings)
+_REMOVE_METHOD_SETTINGS = replace(_STAGE, body=RequestBody.CUSTOM, finalize_request=_remove_method_settings)
 
 _GET_STAGE = Call(
     "GetStage",
@@ -189,7 +189,7 @@ _OVERRIDES = ChildCollection(
         ),
         resources=("arn:{partition}:apigateway:{region}::/restapis/{props.RestApiId}/stages/{id}",),
         warning="the method returns to its default logging, caching or throttling",
-        in_bulk=True,
+        allows_bulk_revert=True,
     ),
 )
 

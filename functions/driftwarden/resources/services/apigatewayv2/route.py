@@ -22,7 +22,7 @@ from driftwarden.resources.spec.sources import CDKD_READER, ERROR_MESSAGE, LIVE_
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
-from driftwarden.resources.spec.writes import CustomWrite, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write, as_is
 
 
 def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
@@ -62,7 +62,7 @@ def _delete_extra_parameters(update: ResourceUpdate) -> None:
 _WITH_AUTHORIZER: Final = frozenset({"JWT", "CUSTOM"})
 
 _ID_PARAMS: Final = {"ApiId": API_ID, "RouteId": "{id}"}
-_AUTHORIZE = Write("UpdateRoute", _ID_PARAMS, style="bare", finalize_request=_add_authorization)
+_AUTHORIZE = Write("UpdateRoute", _ID_PARAMS, body=RequestBody.CUSTOM, finalize_request=_add_authorization)
 _ROUTE = Write("UpdateRoute", _ID_PARAMS)
 _MAPS = Write("UpdateRoute", _ID_PARAMS, finalize_request=clear_extra_keys("RequestModels"))
 _DELETE_PARAMETERS = CustomWrite(_delete_extra_parameters, ("DeleteRouteRequestParameter",))

@@ -52,5 +52,5 @@ def require_deployment(*excluded: str) -> FollowUp:
         "a stage without AutoDeploy serves its last deployment, so unless its DeploymentId is reverted too, "
         "deploy the API and accept the new id",
         _list_deploy_commands,
-        excluded=excluded,
+        not_needed_for=excluded,
     )

@@ -36,7 +36,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import CDKD_READER, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
 
 NOT_FOUND_CODES = ("NotFoundException",)
 
@@ -63,7 +63,12 @@ def _clear_removed_fields(update: ResourceUpdate, request: dict[str, Any]) -> Ma
     return cleared | {name: value for name, value in request.items() if value not in ({}, [], "")}
 
 
-_API = Write("UpdateGraphqlApi", {"apiId": "{id}"}, style="whole", finalize_request=_clear_removed_fields)
+_API = Write(
+    "UpdateGraphqlApi",
+    {"apiId": "{id}"},
+    body=RequestBody.ALL_PROPERTIES,
+    finalize_request=_clear_removed_fields,
+)
 _VARIABLES = Write("PutGraphqlApiEnvironmentVariables", {"apiId": "{id}"})
 _API_TAGS = TagWrite("TagResource", "UntagResource", {"resourceArn": "{main.arn}"}, serialize_tags=tag_map)
 
@@ -262,14 +267,14 @@ API_KEY = ResourceType(
     reader_id=lambda key: key.fill("{props.ApiId}|") + key.id.rpartition("/")[2],
     secret_id=True,
     camel_case_api=True,
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=NOT_FOUND_CODES,
     calls=(
         Call(
             "ListApiKeys",
             {"apiId": "{id.0}"},
             result_path="apiKeys",
-            match=lambda key, context: key.get("id") == context.parts[1],
+            match=lambda key, context: key.get("id") == context.id_parts[1],
             paginate=True,
         ),
     ),

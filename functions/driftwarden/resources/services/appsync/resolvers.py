@@ -31,7 +31,7 @@ DATA_SOURCE = ResourceType(
     name="AWS::AppSync::DataSource",
     reader_id="{props.ApiId}|{props.Name}",
     camel_case_api=True,
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetDataSource", {"apiId": "{id.0}", "name": "{id.1}"}, result_path="dataSource"),),
     properties={
@@ -109,7 +109,7 @@ RESOLVER = ResourceType(
     name="AWS::AppSync::Resolver",
     reader_id="{props.ApiId}|{props.TypeName}|{props.FieldName}",
     camel_case_api=True,
-    id_parts=3,
+    id_part_count=3,
     not_found_codes=NOT_FOUND_CODES,
     calls=(
         Call(

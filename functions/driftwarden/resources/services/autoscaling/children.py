@@ -81,7 +81,7 @@ GROUP_CHILDREN = (
                 keys=lambda record: [record.physical_id.rpartition(":policyName/")[2]],
             ),
             DeclaredBy(
-                "AWS::AutoScalingPlans::ScalingPlan", creates=_is_scaling_plan_policy, is_implied=True
+                "AWS::AutoScalingPlans::ScalingPlan", creates=_is_scaling_plan_policy, is_side_effect=True
             ),
         ),
         is_implicit=_is_capacity_provider_policy,
@@ -92,7 +92,7 @@ GROUP_CHILDREN = (
             Write("DeletePolicy", {**_GROUP, "PolicyName": "{child.PolicyName}"}),
             resources=_ARNS,
             warning="the group no longer scales on this policy",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(
@@ -117,7 +117,7 @@ GROUP_CHILDREN = (
             Write("DeleteScheduledAction", {**_GROUP, "ScheduledActionName": "{child.ScheduledActionName}"}),
             resources=_ARNS,
             warning="the group no longer scales on this schedule",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

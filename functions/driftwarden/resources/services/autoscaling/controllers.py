@@ -99,17 +99,20 @@ def accept_scheduled_size(name: str) -> Controller:
 def find_capacity_ranges(record: ResourceState, stack: SiblingLookup) -> Iterator[ScalingRange]:
     """Yield the desired capacities that schedules set, and the group's bounds if it scales dynamically.
 
-    Each range is (lowest, highest). Schedules can move either bound, so every combination is allowed.
+    Schedules can move either bound, so every combination is allowed.
     """
     lows = _list_scheduled(record, stack, "MinSize")
     highs = _list_scheduled(record, stack, "MaxSize")
     desired = _list_scheduled(record, stack, "DesiredCapacity")
     # A schedule that moves a bound past the capacity also moves the capacity to that bound.
     for size in (*lows, *highs, *desired):
-        yield size, size
+        yield ScalingRange(size, size)
 
     if _scales_dynamically(record, stack):
-        yield from product([get_setting(record, "MinSize"), *lows], [get_setting(record, "MaxSize"), *highs])
+        for low, high in product(
+            [get_setting(record, "MinSize"), *lows], [get_setting(record, "MaxSize"), *highs]
+        ):
+            yield ScalingRange(low, high)
 
 
 def _scales_dynamically(record: ResourceState, stack: SiblingLookup) -> bool:

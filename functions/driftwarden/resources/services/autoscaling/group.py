@@ -350,6 +350,6 @@ AUTO_SCALING_GROUP = ParentType(
         lambda group, _: [
             ("autoscaling", "start-instance-refresh", "--auto-scaling-group-name", group.physical_id)
         ],
-        only=("LaunchConfigurationName", "LaunchTemplate", "MixedInstancesPolicy", "PlacementGroup"),
+        needed_for=("LaunchConfigurationName", "LaunchTemplate", "MixedInstancesPolicy", "PlacementGroup"),
     ),
 )

@@ -25,7 +25,7 @@ from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields, find_objects
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND_CODES = ("NoSuchDistribution",)
 
@@ -114,7 +114,7 @@ def _convert_tags(tags: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 
 _DISTRIBUTION = Write(
-    "UpdateDistribution", {"Id": "{id}"}, style="bare", finalize_request=_merge_into_current_config
+    "UpdateDistribution", {"Id": "{id}"}, body=RequestBody.CUSTOM, finalize_request=_merge_into_current_config
 )
 _TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"

@@ -31,7 +31,7 @@ from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, map
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 _RECOVERY = [{"Priority": 1, "Name": "verified_email"}, {"Priority": 2, "Name": "verified_phone_number"}]
 
@@ -203,14 +203,18 @@ def _build_webauthn_config(update: ResourceUpdate) -> dict[str, Any]:
 
 
 _POOL = Write(
-    "UpdateUserPool", POOL_ID, style="put", check=_check_factors, finalize_request=_finalize_pool_request
+    "UpdateUserPool",
+    POOL_ID,
+    body=RequestBody.ALL_CONFIGURED_PROPERTIES,
+    check=_check_factors,
+    finalize_request=_finalize_pool_request,
 )
 # The MFA request has two positions in `writes`, and at most one runs. It normally follows UpdateUserPool,
 # which restores the SMS and email settings that factors use. If it only removes factors, it comes first.
 _MFA_AFTER_POOL = Write(
     "SetUserPoolMfaConfig",
     POOL_ID,
-    style="bare",
+    body=RequestBody.CUSTOM,
     check=_check_factors,
     when=lambda update: not _removes_only_factors(update),
     finalize_request=_finalize_mfa_request,

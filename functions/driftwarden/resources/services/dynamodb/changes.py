@@ -15,7 +15,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import CustomWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _READY_STATUSES: Final = (None, "ACTIVE")
 _PENDING_ENCRYPTION_STATUSES: Final = ("ENABLING", "DISABLING", "UPDATING")
@@ -44,7 +44,9 @@ def is_table_ready(update: ResourceUpdate) -> bool:
 
 PROTECTION: Final = Write("UpdateTable", _ID_PARAMS, wait_until=is_table_ready)
 """Deletion protection is sent first and alone, so that other failures cannot affect it."""
-SETTINGS: Final = Write("UpdateTable", _ID_PARAMS, style="each", wait_until=is_table_ready)
+SETTINGS: Final = Write(
+    "UpdateTable", _ID_PARAMS, body=RequestBody.ONE_PROPERTY_PER_REQUEST, wait_until=is_table_ready
+)
 
 
 def update_table(update: ResourceUpdate, **fields: Any) -> None:
@@ -100,7 +102,9 @@ def _finalize_ttl_request(update: ResourceUpdate, request: dict[str, Any]) -> di
 
 
 STREAM: Final = CustomWrite(_update_stream, ("UpdateTable",))
-TTL: Final = Write("UpdateTimeToLive", _ID_PARAMS, style="bare", finalize_request=_finalize_ttl_request)
+TTL: Final = Write(
+    "UpdateTimeToLive", _ID_PARAMS, body=RequestBody.CUSTOM, finalize_request=_finalize_ttl_request
+)
 
 
 def changes_ttl_attribute(desired: Any, live: Any) -> bool:

@@ -65,7 +65,7 @@ TABLE_CHILDREN = (
             Write("DeleteResourcePolicy", {"ResourceArn": "{child.StreamArn}"}),
             resources=("{child.StreamArn}",),
             warning="the policy's grants and denials no longer apply",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

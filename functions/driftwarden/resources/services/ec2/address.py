@@ -45,7 +45,7 @@ ADDRESS = ResourceType(
         "PublicIp": "{id}",
     },
     # `{public ip}|{allocation id}`, as cdkd records it.
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=("InvalidAllocationID.NotFound",),
     calls=(Call("DescribeAddresses", {"AllocationIds": ["{id.1}"]}, result_path="Addresses.0"),),
     batches=(build_id_batch("Addresses", "AllocationId", "allocation-id", "{id.1}"),),

@@ -278,7 +278,7 @@ ROUTE_TABLE_CHILDREN = (
                     "AWS::FSx::FileSystem",
                     parent=f"{block}.RouteTableIds",
                     creates=partial(_is_floating_route, block),
-                    is_implied=True,
+                    is_side_effect=True,
                 )
                 for block in ("OntapConfiguration", "OpenZFSConfiguration")
             ),
@@ -347,7 +347,7 @@ NETWORK_ACL_CHILDREN = (
             ),
             resources=(build_arn_template("ec2", "network-acl/{id}"),),
             warning="the traffic that the entry allows or denies is evaluated by later entries",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

@@ -33,7 +33,7 @@ INTERNET_GATEWAY = ResourceType(
 
 
 def _is_attached_to_vpc(attachment: Mapping[str, Any], context: ResourceRead) -> bool:
-    vpc_id = context.parts[1]
+    vpc_id = context.id_parts[1]
     return attachment.get("VpcId") == vpc_id and attachment.get("State") not in {"detaching", "detached"}
 
 
@@ -41,7 +41,7 @@ VPC_GATEWAY_ATTACHMENT = ResourceType(
     name="AWS::EC2::VPCGatewayAttachment",
     reader_id="{props.InternetGatewayId}|{props.VpcId}",
     cloud_control_if=("VpnGatewayId",),
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=_INTERNET_GATEWAY_NOT_FOUND_CODES,
     calls=(
         Call(

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, lis
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
-from driftwarden.resources.spec.writes import Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, Write, as_is
 
 _NOT_FOUND_CODES = ("InvalidInstanceID.NotFound",)
 
@@ -41,18 +41,22 @@ def _wants_monitoring(update: ResourceUpdate) -> bool:
     return bool(update.desired.get("Monitoring"))
 
 
-_INSTANCE_ATTRIBUTE = Write("ModifyInstanceAttribute", {"InstanceId": "{id}"}, style="each")
+_INSTANCE_ATTRIBUTE = Write(
+    "ModifyInstanceAttribute", {"InstanceId": "{id}"}, body=RequestBody.ONE_PROPERTY_PER_REQUEST
+)
 _INSTANCE_METADATA_OPTIONS = Write("ModifyInstanceMetadataOptions", {"InstanceId": "{id}"})
 _CREDITS = Write(
     "ModifyInstanceCreditSpecification",
     {"InstanceCreditSpecifications": [{"InstanceId": "{id}", "CpuCredits": "{value}"}]},
-    style="each",
+    body=RequestBody.ONE_PROPERTY_PER_REQUEST,
 )
-_MONITOR = Write("MonitorInstances", {"InstanceIds": ["{id}"]}, style="bare", when=_wants_monitoring)
+_MONITOR = Write(
+    "MonitorInstances", {"InstanceIds": ["{id}"]}, body=RequestBody.CUSTOM, when=_wants_monitoring
+)
 _UNMONITOR = Write(
     "UnmonitorInstances",
     {"InstanceIds": ["{id}"]},
-    style="bare",
+    body=RequestBody.CUSTOM,
     when=lambda update: not _wants_monitoring(update),
 )
 

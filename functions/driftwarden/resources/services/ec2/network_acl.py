@@ -31,7 +31,7 @@ NETWORK_ACL = ParentType(
 
 def _is_entry(entry: Mapping[str, Any], context: ResourceRead) -> bool:
     """Match an entry against the physical id `acl|number|egress`."""
-    _, rule_number, egress = context.parts
+    _, rule_number, egress = context.id_parts
     is_egress = bool(entry.get("Egress"))
     return str(entry.get("RuleNumber")) == rule_number and str(is_egress).lower() == egress.lower()
 
@@ -39,7 +39,7 @@ def _is_entry(entry: Mapping[str, Any], context: ResourceRead) -> bool:
 NETWORK_ACL_ENTRY = ResourceType(
     name="AWS::EC2::NetworkAclEntry",
     reader_id="{props.NetworkAclId}|{props.RuleNumber}|{props.Egress=false}",
-    id_parts=3,
+    id_part_count=3,
     not_found_codes=_NOT_FOUND_CODES,
     calls=(
         Call(

@@ -19,7 +19,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import Recreation, Write
+from driftwarden.resources.spec.writes import Recreation, RequestBody, Write
 
 _ROUTE_TABLE_NOT_FOUND_CODES = ("InvalidRouteTableID.NotFound",)
 
@@ -53,13 +53,13 @@ def _matches_route(route: Mapping[str, Any], context: ResourceRead) -> bool:
 
 
 def _matches_destination(destination: str | None, context: ResourceRead) -> bool:
-    return destination is not None and normalize_cidr(destination) == normalize_cidr(context.parts[1])
+    return destination is not None and normalize_cidr(destination) == normalize_cidr(context.id_parts[1])
 
 
 def _build_destination_reader(name: str) -> Callable[[ResourceRead], Any]:
     def read(context: ResourceRead) -> Any:
         if _matches_destination(context.get(f"main.{name}", None), context):
-            return context.parts[1]  # The physical id is `table|destination`.
+            return context.id_parts[1]  # The physical id is `table|destination`.
         return ABSENT
 
     return read
@@ -102,7 +102,7 @@ def _finalize_replace_request(update: ResourceUpdate, request: dict[str, Any]) -
     destination_fields = [name for name in DESTINATIONS if update.live.get(name)]
     target_field, target = _select_target(update)
 
-    request = {**request, destination_fields[0]: update.parts[1]}
+    request = {**request, destination_fields[0]: update.id_parts[1]}
     if target_field == "GatewayId" and target == "local":
         return {**request, "LocalTarget": True}
     return {**request, target_field: target}
@@ -131,7 +131,7 @@ def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
 _REPLACE = Write(
     "ReplaceRoute",
     {"RouteTableId": "{id.0}"},
-    style="bare",
+    body=RequestBody.CUSTOM,
     check=_check_not_propagated,
     finalize_request=_finalize_replace_request,
 )
@@ -159,7 +159,7 @@ ROUTE = ResourceType(
     name="AWS::EC2::Route",
     reader_id=_build_route_id,
     console_page="vpcconsole/home#RouteTableDetails:RouteTableId={id.0}",
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=_ROUTE_TABLE_NOT_FOUND_CODES,
     calls=(
         Call(

@@ -44,7 +44,7 @@ from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.resources.spec.writes import CustomWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
 
@@ -263,7 +263,7 @@ def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
         raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
 
     names = ("IpProtocol", "FromPort", "ToPort")
-    key = build_rule_key(dict(zip(names, context.parts[1:], strict=True)))
+    key = build_rule_key(dict(zip(names, context.id_parts[1:], strict=True)))
     permissions = []
     for group in groups:
         for permission in group.get("IpPermissions") or ():
@@ -280,7 +280,7 @@ def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
 def _read_group_name(context: ResourceRead) -> Any:
     """Read GroupName, which a template may set to the group id."""
     declared = context.get("props.GroupName")
-    if declared == context.parts[0]:
+    if declared == context.id_parts[0]:
         return declared
     return context.get("main.OfGroup")
 
@@ -326,7 +326,7 @@ _INGRESS: Final = ("IpProtocol", "FromPort", "ToPort", "Description", *sorted(_S
 _UPDATE_DESCRIPTION = Write(
     "UpdateSecurityGroupRuleDescriptionsIngress",
     {"GroupId": "{id.0}"},
-    style="bare",
+    body=RequestBody.CUSTOM,
     finalize_request=_finalize_description_request,
 )
 
@@ -336,7 +336,7 @@ SECURITY_GROUP_INGRESS = ResourceType(
     located_by=tuple(sorted(_SOURCE_NAMES - _NON_IDENTIFYING_FIELDS)),
     cloud_control_if=("GroupName",),
     console_page="ec2/home#SecurityGroup:groupId={props.GroupId}",
-    id_parts=4,
+    id_part_count=4,
     not_found_codes=_NOT_FOUND_CODES,
     calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id.0}"]}, result_path=_find_ingress_rule),),
     batches=(_GROUPS,),

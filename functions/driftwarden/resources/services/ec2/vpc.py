@@ -20,7 +20,7 @@ from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 
 _VPC_NOT_FOUND_CODES = ("InvalidVpcID.NotFound",)
 
@@ -133,7 +133,9 @@ VPC = ParentType(
 )
 
 # The operation changes one attribute at a time.
-_SUBNET_ATTRIBUTE = Write("ModifySubnetAttribute", {"SubnetId": "{id}"}, style="each")
+_SUBNET_ATTRIBUTE = Write(
+    "ModifySubnetAttribute", {"SubnetId": "{id}"}, body=RequestBody.ONE_PROPERTY_PER_REQUEST
+)
 
 
 def _find_active_ipv6_block(blocks: list[Mapping[str, Any]]) -> Any:

@@ -30,9 +30,11 @@ from driftwarden.resources.spec.sources import SCHEMA_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 
-_CLUSTER_CAPACITY_PROVIDERS = Write("PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, style="whole")
+_CLUSTER_CAPACITY_PROVIDERS = Write(
+    "PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, body=RequestBody.ALL_PROPERTIES
+)
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
 _CLUSTER_TAGS = requests.build_tag_write("{clusterArn}")
 

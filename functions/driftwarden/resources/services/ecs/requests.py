@@ -15,7 +15,7 @@ from driftwarden.resources.spec.writes import TagWrite
 
 def split_id(context: ResourceRead) -> list[str]:
     """Return the parts of an id with the cluster first. Cloud Control puts the service ARN first."""
-    return sorted(context.parts, key=lambda part: ":service/" in part)
+    return sorted(context.id_parts, key=lambda part: ":service/" in part)
 
 
 def get_resource_name(context: ResourceRead) -> str:

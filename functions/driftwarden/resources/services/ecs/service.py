@@ -41,7 +41,7 @@ from driftwarden.resources.spec.writes import Write
 
 def _get_cluster(context: ResourceRead) -> str:
     """Get the cluster from a `cluster|service` id or ARN, else from the template, else use `default`."""
-    if len(context.parts) > 1:
+    if len(context.id_parts) > 1:
         return requests.split_id(context)[0]
     if context.id.startswith("arn:"):
         # An older ARN ends with `service/NAME`, without the cluster.
@@ -195,7 +195,7 @@ _NEW_TASKS: Final = FollowUp(
     "running tasks keep the old setting until a deployment replaces them",
     _list_deploy_commands,
     # UpdateService reference: these describe tasks, but start no deployment.
-    only=(
+    needed_for=(
         "EnableECSManagedTags",
         "EnableExecuteCommand",
         "PlacementConstraints",

@@ -98,11 +98,11 @@ def _build_instance_props(*paths: str) -> dict[str, Prop]:
     return {f"Instances.{path}.{name}": prop for path in paths for name, prop in props.items()}
 
 
-def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
+def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
     """Yield the range within which managed scaling may resize any group or fleet."""
     limits = get_path(record.properties, "ManagedScalingPolicy.ComputeLimits")
     if isinstance(limits, Mapping):
-        yield 0, limits.get("MaximumCapacityUnits")
+        yield ScalingRange(0, limits.get("MaximumCapacityUnits"))
 
 
 _SCALED: Final = Prop(autoscaled_by=_get_managed_scaling_range, evidence="PutManagedScalingPolicy reference")

@@ -40,10 +40,10 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.value_pairs import pair_grant, pair_sets
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
 # UpdateEventBus resets omitted fields to their defaults.
-_BUS = Write("UpdateEventBus", {"Name": "{id}"}, style="whole")
+_BUS = Write("UpdateEventBus", {"Name": "{id}"}, body=RequestBody.ALL_PROPERTIES)
 _PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
 _REMOVE_PERMISSION = Write(
     "RemovePermission",
@@ -122,7 +122,7 @@ _EVENT_BUS_CHILDREN = (
             Write("RemovePermission", {"EventBusName": "{id}", "StatementId": "{child.Sid}"}),
             resources=("*",),
             warning="the statement no longer applies",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(

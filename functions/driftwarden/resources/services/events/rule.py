@@ -29,7 +29,7 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning, removes_keyed_elements
-from driftwarden.resources.spec.writes import ListWrite, TagWrite, Write
+from driftwarden.resources.spec.writes import ListWrite, RequestBody, TagWrite, Write
 
 NOT_FOUND_CODES = ("ResourceNotFoundException",)
 _DEFAULT_BUS = "default"
@@ -118,7 +118,7 @@ _RULE_ID = {"Name": _get_rule_name, "EventBusName": _get_bus_name}
 _RULE = Write(
     "PutRule",
     _RULE_ID,
-    style="whole",
+    body=RequestBody.ALL_PROPERTIES,
     when=lambda update: not _needs_only_toggle(update),
     check=_validate_rule,
 )
@@ -128,7 +128,7 @@ def _build_toggle(operation: str, state: str) -> Write:
     def applies(update: ResourceUpdate) -> bool:
         return _needs_only_toggle(update) and update.desired["State"] == state
 
-    return Write(operation, _RULE_ID, style="bare", when=applies, check=_check_not_service_managed)
+    return Write(operation, _RULE_ID, body=RequestBody.CUSTOM, when=applies, check=_check_not_service_managed)
 
 
 _TOGGLES = (_build_toggle("EnableRule", "ENABLED"), _build_toggle("DisableRule", "DISABLED"))

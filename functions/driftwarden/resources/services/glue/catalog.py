@@ -18,7 +18,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, Write, as_is
 
 
 def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
@@ -34,7 +34,7 @@ def _build_catalog_params(**fields: str) -> Callable[[ResourceRead], Any]:
     return build_params
 
 
-_DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), style="whole")
+_DATABASE = Write("UpdateDatabase", _build_catalog_params(Name="{id}"), body=RequestBody.ALL_PROPERTIES)
 
 DATABASE = ResourceType(
     name="AWS::Glue::Database",
@@ -106,7 +106,7 @@ TABLE = ResourceType(
     deploy_inputs=("CatalogId",),
     reader_id="{props.DatabaseName}|{id}",
     located_by=("CatalogId",),
-    id_parts=2,
+    id_part_count=2,
     not_found_codes=NOT_FOUND,
     calls=(
         Call("GetTable", _build_catalog_params(DatabaseName="{id.0}", Name="{id.1}"), result_path="Table"),

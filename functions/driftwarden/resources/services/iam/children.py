@@ -55,7 +55,7 @@ USER_CHILDREN = (
             Write("UpdateAccessKey", {**_USER, "AccessKeyId": "{child.AccessKeyId}", "Status": "Inactive"}),
             resources=_ARNS,
             warning="the key is deactivated, not deleted; requests signed with it fail",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(
@@ -69,7 +69,7 @@ USER_CHILDREN = (
             Write("DeleteLoginProfile", _USER),
             resources=_ARNS,
             warning="the user can no longer sign in to the console",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )
@@ -111,7 +111,7 @@ GROUP_CHILDREN = (
                 "arn:{partition}:iam::{account}:group/*/{id}",
             ),
             warning="the group's grants and denials no longer apply to the user",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

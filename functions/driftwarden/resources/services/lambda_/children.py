@@ -139,7 +139,7 @@ FUNCTION_CHILDREN = (
             ),
             resources=_ARNS,
             warning="the principal can no longer invoke the function",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
     ChildCollection(
@@ -255,7 +255,7 @@ LAYER_CHILDREN = (
             ),
             resources=("{id}",),
             warning="the principal can no longer deploy functions with the layer",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

@@ -43,7 +43,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 _NO_VPC: Final = {"SubnetIds": [], "SecurityGroupIds": [], "Ipv6AllowedForDualStack": False}
@@ -113,7 +113,7 @@ _FUNCTION_CONFIGURATION = Write("UpdateFunctionConfiguration", _FUNCTION, wait_u
 _FUNCTION_RECURSION_CONFIG = Write("PutFunctionRecursionConfig", _FUNCTION)
 _FUNCTION_CONCURRENCY = Write("PutFunctionConcurrency", _FUNCTION)
 _FUNCTION_CODE_SIGNING_CONFIG = Write("PutFunctionCodeSigningConfig", _FUNCTION)
-_RUNTIME_MANAGEMENT_CONFIG = Write("PutRuntimeManagementConfig", _FUNCTION, style="whole")
+_RUNTIME_MANAGEMENT_CONFIG = Write("PutRuntimeManagementConfig", _FUNCTION, body=RequestBody.ALL_PROPERTIES)
 _FUNCTION_TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{main.FunctionArn}"}, serialize_tags=tag_map
 )

@@ -22,7 +22,7 @@ from driftwarden.resources.spec.sources import LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import Recreation, Write, as_is
+from driftwarden.resources.spec.writes import Recreation, RequestBody, Write, as_is
 
 _NOT_FOUND: Final = ("ResourceNotFoundException",)
 
@@ -159,13 +159,13 @@ _LATEST: Final = "$LATEST"
 
 
 def _get_qualifier(context: ResourceRead) -> str:
-    if len(context.parts) > 1:
-        return context.parts[1]
+    if len(context.id_parts) > 1:
+        return context.id_parts[1]
     return _LATEST
 
 
 def _build_invoke_config_request(context: ResourceRead) -> dict[str, str]:
-    function = context.parts[0]
+    function = context.id_parts[0]
     qualifier = _get_qualifier(context)
     if qualifier == _LATEST:
         return {"FunctionName": function}
@@ -181,7 +181,7 @@ def _convert_destinations(config: Any) -> Any:
 
 
 _FUNCTION_EVENT_INVOKE_CONFIG = Write(
-    "PutFunctionEventInvokeConfig", _build_invoke_config_request, style="whole"
+    "PutFunctionEventInvokeConfig", _build_invoke_config_request, body=RequestBody.ALL_PROPERTIES
 )
 
 EVENT_INVOKE_CONFIG = ResourceType(
@@ -193,7 +193,7 @@ EVENT_INVOKE_CONFIG = ResourceType(
         "DestinationConfig": Prop(
             _convert_destinations, write=_FUNCTION_EVENT_INVOKE_CONFIG, serialize=as_is
         ),
-        "FunctionName": Prop(read=lambda context: context.parts[0]),
+        "FunctionName": Prop(read=lambda context: context.id_parts[0]),
         "MaximumEventAgeInSeconds": Prop(write=_FUNCTION_EVENT_INVOKE_CONFIG),
         "MaximumRetryAttempts": Prop(write=_FUNCTION_EVENT_INVOKE_CONFIG),
         "Qualifier": Prop(read=_get_qualifier),
@@ -266,7 +266,7 @@ def _resolve_scaled_to_zero(value: ControlledValue) -> Any:
     if value.actual is not ABSENT or value.expected is ABSENT:
         return value.expected
     ranges = _find_scaling_ranges(value.record, value.all_stacks)
-    if any(str(low) == "0" for low, *_ in ranges):
+    if any(str(bounds.minimum) == "0" for bounds in ranges):
         return ABSENT
     return value.expected
 

@@ -82,7 +82,7 @@ _CLUSTER_CHILDREN = (
         declared_by=(DeclaredBy("AWS::RDS::DBInstance", keys=lambda record: [record.physical_id.lower()]),),
         is_implicit=lambda member, _: bool(_AUTOSCALED_REPLICA.fullmatch(member["DBInstanceIdentifier"])),
         # RDS creates the members of a Multi-AZ DB cluster (CreateDBCluster reference).
-        is_implied=lambda _, read: read.properties.get("Engine") in ("mysql", "postgres"),
+        is_side_effect=lambda _, read: read.properties.get("Engine") in ("mysql", "postgres"),
         created_by="CreateDBInstance",
         effect="An added instance serves the cluster's data",
         is_public=lambda instance: bool(instance.get("PubliclyAccessible")),

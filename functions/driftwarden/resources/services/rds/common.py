@@ -15,7 +15,7 @@ from driftwarden.resources.spec.sources import TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
-from driftwarden.resources.spec.writes import TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write, as_is
 
 INSTANCE_NOT_FOUND = ("DBInstanceNotFound",)
 CLUSTER_NOT_FOUND = ("DBClusterNotFoundFault",)
@@ -123,7 +123,7 @@ def build_tag_writes(arn_path: str) -> TagWrite:
     return TagWrite("AddTagsToResource", "RemoveTagsFromResource", {"ResourceName": f"{{{arn_path}}}"})
 
 
-_SUBNETS: Final = Write("ModifyDBSubnetGroup", {"DBSubnetGroupName": "{id}"}, style="whole")
+_SUBNETS: Final = Write("ModifyDBSubnetGroup", {"DBSubnetGroupName": "{id}"}, body=RequestBody.ALL_PROPERTIES)
 _SUBNET_GROUP_TAGS: Final = build_tag_writes("DBSubnetGroupArn")
 
 

@@ -30,7 +30,7 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
 from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DEFAULT, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
@@ -79,15 +79,15 @@ _VOLUME: Final = pick(
 )
 
 
-def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[Any, Any]]:
-    """Yield the sizes in GiB, as (minimum, maximum), that storage autoscaling can produce.
+def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
+    """Yield the sizes in GiB that storage autoscaling can produce.
 
     It adds at least 10 GiB or 10%, whichever is greater (Amazon RDS User Guide, "Managing capacity
     automatically with storage autoscaling").
     """
     declared = number(record.baseline.get("AllocatedStorage"))
     if declared is not ABSENT:
-        yield declared + max(10, declared / 10), get_setting(record, "MaxAllocatedStorage")
+        yield ScalingRange(declared + max(10, declared / 10), get_setting(record, "MaxAllocatedStorage"))
 
 
 def _get_initial_auto_upgrade(live: Properties) -> Any:

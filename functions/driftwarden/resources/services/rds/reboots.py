@@ -43,5 +43,5 @@ def _list_commands(record: ResourceState, stack: SiblingLookup) -> Iterator[tupl
 REBOOT: Final = FollowUp(
     "static parameters keep their old values until a reboot, which is an outage",
     _list_commands,
-    only=("DBClusterParameterGroupName", "DBParameterGroupName", "Parameters"),
+    needed_for=("DBClusterParameterGroupName", "DBParameterGroupName", "Parameters"),
 )

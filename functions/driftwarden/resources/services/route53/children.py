@@ -129,8 +129,8 @@ HOSTED_ZONE_CHILDREN = (
             *_build_record_declarations("AWS::Route53::RecordSetGroup"),
             # A group can name its zone in each record instead.
             *_build_record_declarations("AWS::Route53::RecordSetGroup", "RecordSets.0."),
-            DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation, is_implied=True),
-            DeclaredBy("AWS::Amplify::Domain", creates=_is_amplify_record, is_implied=True),
+            DeclaredBy("Custom::CrossAccountZoneDelegation", keys=_get_delegation, is_side_effect=True),
+            DeclaredBy("AWS::Amplify::Domain", creates=_is_amplify_record, is_side_effect=True),
         ),
         is_implicit=_is_implicit,
         created_by="ChangeResourceRecordSets",

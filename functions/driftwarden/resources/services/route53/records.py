@@ -24,7 +24,7 @@ from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressa
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import CustomWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 _REROUTES: Final = "DNS responses change, which may reroute clients"
 _MAX_ITEMS: Final = "5"
@@ -39,9 +39,9 @@ class _RecordSetId(NamedTuple):
 
 def _build_key_from_state(context: ResourceRead) -> Any:
     """Return the record key, or ABSENT unless the physical id is `zone|name|type`."""
-    if len(context.parts) != len(_RecordSetId._fields):
+    if len(context.id_parts) != len(_RecordSetId._fields):
         return ABSENT
-    _, name, record_type = context.parts
+    _, name, record_type = context.id_parts
     return identify_record({**context.properties, "Name": name, "Type": record_type})
 
 
@@ -87,8 +87,8 @@ def _resolve_identity(context: ResourceRead) -> _RecordSetId:
     """Parse the physical id `zone|name|type`, or use the template if the two disagree."""
     name = _get_text(context.properties, "Name")
     record_type = _get_text(context.properties, "Type")
-    if len(context.parts) == len(_RecordSetId._fields):
-        recorded = _RecordSetId(*context.parts)
+    if len(context.id_parts) == len(_RecordSetId._fields):
+        recorded = _RecordSetId(*context.id_parts)
         type_agrees = not record_type or record_type == recorded.record_type
         name_agrees = not name or normalize_name(name) == normalize_name(recorded.name)
         if type_agrees and name_agrees:
@@ -182,7 +182,7 @@ def _serialize_record(desired: Properties) -> dict[str, Any]:
     return {**record, "TTL": fields["TTL"], "ResourceRecords": values}
 
 
-_UPSERT = Write("ChangeResourceRecordSets", style="bare", finalize_request=_build_upsert_request)
+_UPSERT = Write("ChangeResourceRecordSets", body=RequestBody.CUSTOM, finalize_request=_build_upsert_request)
 
 
 def _build_record_id(record: DeployedResource) -> str:

@@ -22,7 +22,7 @@ from driftwarden.resources.spec.dependencies import excluded_by, mutually_exclus
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
-from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, RequestBody, Write
 
 _BUCKET: Final = {"Bucket": "{id}"}
 _FILTER_WRAPPER: Final = "And"
@@ -206,12 +206,10 @@ OWNERSHIP: Final = _build_write("PutBucketOwnershipControls", "PutBucketOwnershi
 DELETE_OWNERSHIP: Final = _build_write("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
 ENCRYPTION: Final = _build_write("PutBucketEncryption", "PutEncryptionConfiguration")
 DELETE_ENCRYPTION: Final = _build_write("DeleteBucketEncryption", "PutEncryptionConfiguration")
-# With `style="bare"`, here and below, the request starts with only the bucket's name, and `finalize_request`
-# builds the configuration. The other `Write`s get theirs from the drifted properties.
 LIFECYCLE: Final = _build_write(
     "PutBucketLifecycleConfiguration",
     "PutLifecycleConfiguration",
-    style="bare",
+    body=RequestBody.CUSTOM,
     finalize_request=_build_lifecycle_request,
 )
 DELETE_LIFECYCLE: Final = _build_write("DeleteBucketLifecycle", "PutLifecycleConfiguration")
@@ -220,18 +218,18 @@ DELETE_CORS: Final = _build_write("DeleteBucketCors", "PutBucketCORS")
 WEBSITE: Final = _build_write("PutBucketWebsite", "PutBucketWebsite")
 DELETE_WEBSITE: Final = _build_write("DeleteBucketWebsite", "DeleteBucketWebsite")
 LOGGING: Final = _build_write(
-    "PutBucketLogging", "PutBucketLogging", style="bare", finalize_request=_build_logging_request
+    "PutBucketLogging", "PutBucketLogging", body=RequestBody.CUSTOM, finalize_request=_build_logging_request
 )
 NOTIFICATIONS: Final = _build_write(
     "PutBucketNotificationConfiguration",
     "PutBucketNotification",
-    style="bare",
+    body=RequestBody.CUSTOM,
     finalize_request=_build_notifications_request,
 )
 REPLICATION: Final = _build_write(
     "PutBucketReplication",
     "PutReplicationConfiguration",
-    style="bare",
+    body=RequestBody.CUSTOM,
     finalize_request=_build_replication_request,
 )
 DELETE_REPLICATION: Final = _build_write("DeleteBucketReplication", "PutReplicationConfiguration")

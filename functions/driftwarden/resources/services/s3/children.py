@@ -101,7 +101,7 @@ BUCKET_CHILDREN = (
             Write("PutBucketAcl", _build_revoke_request),
             resources=("arn:{partition}:s3:::{id}",),
             warning="the grantee loses this permission",
-            in_bulk=True,
+            allows_bulk_revert=True,
         ),
     ),
 )

@@ -150,7 +150,7 @@ TOPIC_CHILDREN = (
                     parent="SnsTopicArns",
                     keys=lambda _: [CHATBOT_ENDPOINT],
                     child_key="Endpoint",
-                    is_implied=True,
+                    is_side_effect=True,
                 )
                 for client in ("Slack", "MicrosoftTeams")
             ),

@@ -18,7 +18,7 @@ from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 
 
 def _get_confirmed_arn(context: ResourceRead) -> object:
@@ -36,7 +36,7 @@ def _restores_body_scope(update: ResourceUpdate) -> bool:
 _SUBSCRIPTION_ATTRIBUTES = Write(
     "SetSubscriptionAttributes",
     {"SubscriptionArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
-    style="each",
+    body=RequestBody.ONE_PROPERTY_PER_REQUEST,
 )
 
 # Only the scope MessageBody accepts a nested FilterPolicy (Terraform's aws_sns_topic_subscription). So a

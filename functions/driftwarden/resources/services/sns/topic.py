@@ -38,7 +38,7 @@ from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
-from driftwarden.resources.spec.writes import CustomWrite, Recreation, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, Recreation, RequestBody, TagWrite, Write, as_is
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
 
@@ -152,7 +152,7 @@ def _set_policy(update: ResourceUpdate) -> None:
 _TOPIC_ATTRIBUTES = Write(
     "SetTopicAttributes",
     {"TopicArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
-    style="each",
+    body=RequestBody.ONE_PROPERTY_PER_REQUEST,
 )
 _DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"ResourceArn": "{id}"})
 _DELIVERY_LOGGING = CustomWrite(_set_delivery_logging, ("SetTopicAttributes",))

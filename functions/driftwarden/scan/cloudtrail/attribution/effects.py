@@ -16,7 +16,7 @@ from driftwarden.core.property_paths import iter_fields
 from driftwarden.findings.digests import digest_live_value
 from driftwarden.findings.edits import AuthorQuery
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import RequestBody, Write
 from driftwarden.scan.cloudtrail.attribution.events import is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import get_operation_name
 from driftwarden.scan.cloudtrail.attribution.queries import (
@@ -112,7 +112,7 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
     """Rate a record that does not name the property, by what the type declares about its operation.
 
     An operation that is known to write the property may have reset it by omission. The exception is one that
-    changes only the fields that it is given (the write styles `patch` and `each`).
+    changes only the fields that it is given.
     """
     operation = get_operation_name(record)
     written_properties = find_written_properties(declaration, operation)
@@ -122,7 +122,9 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
         return Effect.UNRELATED
 
     is_patch = any(
-        isinstance(write, Write) and write.operation == operation and write.style in ("patch", "each")
+        isinstance(write, Write)
+        and write.operation == operation
+        and write.body in (RequestBody.DRIFTED_PROPERTIES, RequestBody.ONE_PROPERTY_PER_REQUEST)
         for write in declaration.writes
     )
     fields = {key.lower() for key, _ in iter_fields(record["requestParameters"])}
