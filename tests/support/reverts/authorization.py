@@ -17,6 +17,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
 from driftwarden.remediation.apply.child_removal import ChildRemover
+from driftwarden.remediation.write.sender import DryRunSender
 from driftwarden.remediation.write.update import UpdateContext
 from tests.support.infra.simulator import ALLOWED, WRONG_RESOURCE_TYPE, Request, simulate
 from tests.support.reverts.request_targets import list_target_arns
@@ -48,11 +49,11 @@ class WriteLog:
             update: UpdateContext, operation: str, params: Mapping[str, Any], **options: Any
         ) -> Any:
             response = call(update, operation, params, **options)
-            if update._clients is None:
+            if isinstance(update._sender, DryRunSender):
                 return response
             is_removal = "child" in update.read_context.responses
             policy = removal_policies[update.record.logical_id] if is_removal else self._build_policy(update)
-            service, action = update._declared_operations[operation]
+            service, _, action = update._declared_operations[operation]
             arns = list_target_arns(
                 service,
                 operation,

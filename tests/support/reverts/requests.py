@@ -17,7 +17,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, LiveResource, ResourceState
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.remediation.write.sender import RevertTimeouts
+from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
@@ -92,13 +92,11 @@ def stub_update(
         yield (
             UpdateContext(
                 read_context,
-                clients=_get_clients(),
+                sender=LiveSender(_get_clients(), NO_DELAYS, lambda seconds: None),
                 desired=complete.desired.values,
                 live=result.properties,
                 drifted=complete.desired.drifted,
                 omitted=complete.omitted,
-                timeouts=NO_DELAYS,
-                pause=lambda seconds: None,
             ),
             requests,
         )

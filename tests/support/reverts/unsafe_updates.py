@@ -7,6 +7,7 @@ from functools import reduce
 from typing import Any
 
 from driftwarden.core.model import ResourceState
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
@@ -42,9 +43,8 @@ class UnsafeUpdate:
             context.responses["main"] = self.main
         return UpdateContext(
             context,
-            clients=CLIENTS,
+            sender=LiveSender(CLIENTS, NO_DELAYS),
             desired=self.desired,
             live=self.live,
             drifted=frozenset(self.desired),
-            timeouts=NO_DELAYS,
         )

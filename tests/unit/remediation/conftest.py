@@ -14,6 +14,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
@@ -92,12 +93,11 @@ def run_update(requests: tuple[Requests, dict[str, Any]]) -> RunUpdate:
         complete = add_dependents(spec.name, reverted, live)
         update = UpdateContext(
             read_context,
-            clients=access.clients,
+            sender=LiveSender(access.clients, NO_DELAYS),
             desired=complete.desired.values,
             live=live,
             drifted=complete.desired.drifted,
             omitted=complete.omitted,
-            timeouts=NO_DELAYS,
         )
         apply_update(update)
         return list(recorded)

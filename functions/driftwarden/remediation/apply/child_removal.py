@@ -16,7 +16,7 @@ from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.child_removal import send_removal
-from driftwarden.remediation.write.sender import RevertTimeouts
+from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.children import Child, Removal
 from driftwarden.resources.spec.iam_actions import get_iam_action
@@ -96,12 +96,14 @@ class ChildRemover:
         ]
         update = UpdateContext(
             read,
-            clients=self.get_clients(read.record, actions, read.fill(removal.resources)),
+            sender=LiveSender(
+                self.get_clients(read.record, actions, read.fill(removal.resources)),
+                self.timeouts,
+                self.pause,
+                self.check_stack,
+            ),
             desired={},
             live={},
             drifted=frozenset(),
-            timeouts=self.timeouts,
-            pause=self.pause,
-            check_stack=self.check_stack,
         )
         send_removal(removal, update)

@@ -20,7 +20,7 @@ from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.safeguards.rules import SafeguardFinder
 from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import CompleteUpdate
-from driftwarden.remediation.write.sender import RevertTimeouts
+from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -64,15 +64,12 @@ class ResourceWriter:
             clients = self.get_write_clients(target, scanned.live)
         update = UpdateContext(
             scanned.read_context,
-            clients=clients,
+            sender=LiveSender(clients, self.timeouts, self.pause, self.check_stack),
             desired=unwrap_secrets(desired.values),
             live=scanned.live,
             drifted=desired.drifted,
             omitted=complete.omitted,
-            independent=self._list_independent(job, scanned),
-            timeouts=self.timeouts,
-            pause=self.pause,
-            check_stack=self.check_stack,
+            safe_after_failure=self._list_safe_after_failure(job, scanned),
         )
 
         self.before_write(job.logical_id)
@@ -102,7 +99,7 @@ class ResourceWriter:
         result = waiter.wait(job, verifier, sent, scanned.read_context.skipped_targets)
         return add_withheld(result, update.withheld)
 
-    def _list_independent(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
+    def _list_safe_after_failure(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
         """Return the lists that are safe to write even after another write has failed.
 
         They only lose elements which replace nothing and protect nothing.

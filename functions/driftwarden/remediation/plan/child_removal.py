@@ -12,6 +12,7 @@ from functools import partial
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.write.dry_run import DryRunner
+from driftwarden.remediation.write.sender import DryRunSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.read.children import ChildReadContext
@@ -30,8 +31,8 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
         if refusal:
             return RemovalMethod(cannot=refusal)
 
-    # Without clients this is a dry run. The request templates take their parameters from `child`.
-    update = UpdateContext(read.refresh(), clients=None, desired={}, live={}, drifted=frozenset())
+    # The request templates take their parameters from `child`.
+    update = UpdateContext(read.refresh(), sender=DryRunSender(), desired={}, live={}, drifted=frozenset())
     update.read_context.responses["child"] = addition.child
     run = runner.run_writer(update, partial(send_removal, removal))
     if run.blocker:

@@ -14,6 +14,7 @@ from driftwarden.core.model import ABSENT, Properties
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.sender import DryRunSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
@@ -60,7 +61,7 @@ class DryRunner:
         complete = add_dependents(self._read.record.resource_type, desired, self._live)
         update = UpdateContext(
             self._read,
-            clients=None,
+            sender=DryRunSender(),
             desired=unwrap_secrets(complete.desired.values),
             live=self._live,
             drifted=complete.desired.drifted,
@@ -69,7 +70,7 @@ class DryRunner:
         return self.run_writer(update, apply_update)
 
     def run_writer(self, update: UpdateContext, write: Callable[[UpdateContext], None]) -> DryRun:
-        """Run any writer on an update without clients."""
+        """Run any writer on an update that has a `DryRunSender`."""
         redact = partial(redact_update_text, update=update, baseline=self._baseline)
         try:
             write(update)

@@ -1,10 +1,30 @@
-"""Send write requests."""
+"""Send the write requests of an update to AWS, or only validate them in a dry run."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import time
+import uuid
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
+
+from botocore import xform_name
+from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
+from botocore.utils import ArgumentGenerator
+from botocore.validate import ParamValidator
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import get_error_code
+from driftwarden.core.errors import StateError, UpdateFailed
+from driftwarden.core.model import ABSENT
+from driftwarden.remediation.write.write_errors import (
+    RETRYABLE_CODES,
+    build_update_error,
+    build_validation_error,
+    check_failed_entries,
+)
+from driftwarden.resources.scalars import convert_scalars
+from driftwarden.scan.read.context import ReadContext
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,3 +49,110 @@ class WriteRequest:
     operation: str
     action: str
     params: Mapping[str, Any] = field(repr=False)
+
+
+class WriteOperation(NamedTuple):
+    """An API operation that a resource type declares, and the IAM action that authorizes it."""
+
+    service: str
+    name: str
+    action: str
+
+    @property
+    def label(self) -> str:
+        """The name for messages, such as `sqs:SetQueueAttributes`."""
+        return f"{self.service}:{self.name}"
+
+
+@dataclass(frozen=True, slots=True)
+class LiveSender:
+    """Sends the writes of one update.
+
+    Attributes:
+        pause: Sleeps for a number of seconds.
+        check_stack: Called before each attempt. Raises StateError if a deploy has started.
+        requests: Each attempt so far.
+    """
+
+    clients: Clients
+    timeouts: RevertTimeouts
+    pause: Callable[[float], None] = time.sleep
+    check_stack: Callable[[], None] = lambda: None
+    requests: list[WriteRequest] = field(default_factory=list)
+
+    def send(
+        self,
+        read_context: ReadContext,
+        operation: WriteOperation,
+        params: Mapping[str, Any],
+        region: str,
+        already_applied_codes: tuple[str, ...],
+    ) -> Any:
+        """Send a request, and retry it only on an error that shows that it had no effect.
+
+        Returns:
+            The response, or ABSENT for one of the `already_applied_codes`.
+
+        Raises:
+            UpdateFailed: The request failed or was not sent.
+        """
+        client = self.clients.single_attempt_client(operation.service, region)
+        params = convert_scalars(
+            client.meta.service_model.operation_model(operation.name).input_shape, params
+        )
+        retryable = RETRYABLE_CODES | frozenset(read_context.spec.retryable_codes)
+        delays = iter(self.timeouts.retry_delays)
+        while True:
+            read_context.access.wait_for_quota(operation.service, operation.name, region)
+            self._require_unchanged_stack(operation)
+            self.requests.append(WriteRequest(operation.name, operation.action, params))
+            try:
+                response = getattr(client, xform_name(operation.name))(**params)
+                return check_failed_entries(response, operation.label)
+            except ClientError as error:
+                code = get_error_code(error)
+                if code in already_applied_codes:
+                    return ABSENT
+                delay = next(delays, None)
+                if code not in retryable or delay is None:
+                    raise build_update_error(error, operation.label, code, operation.action) from error
+                self.pause(delay)
+            except ParamValidationError as error:
+                raise build_validation_error(operation.label) from error
+            except BotoCoreError as error:
+                raise UpdateFailed(
+                    f"{operation.label} got no response ({type(error).__name__}), so it may or may not "
+                    "have taken effect"
+                ) from error
+
+    def _require_unchanged_stack(self, operation: WriteOperation) -> None:
+        try:
+            self.check_stack()
+        except StateError as error:
+            raise UpdateFailed(f"{operation.label} was not sent: {error}") from error
+
+
+@dataclass(frozen=True, slots=True)
+class DryRunSender:
+    """Collects the writes of one update in `requests`, and sends nothing."""
+
+    requests: list[WriteRequest] = field(default_factory=list)
+
+    def simulate(
+        self, read_context: ReadContext, operation: WriteOperation, params: Mapping[str, Any], region: str
+    ) -> Any:
+        """Validate a request, and return placeholders in the shape of its response. Raises UpdateFailed."""
+        api = read_context.access.clients.retrying_client(operation.service, region).meta.service_model
+        if operation.name not in api.operation_names:
+            raise UpdateFailed(f"the installed botocore does not know {operation.label}; upgrade it")
+
+        model = api.operation_model(operation.name)
+        tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
+        params = convert_scalars(model.input_shape, {**tokens, **params})
+        if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
+            raise build_validation_error(operation.label)
+
+        self.requests.append(WriteRequest(operation.name, operation.action, params))
+        if not model.output_shape:
+            return {}
+        return ArgumentGenerator(use_member_names=True).generate_skeleton(model.output_shape)

@@ -7,34 +7,18 @@ call is the request that reads the resource itself, such as `GetQueueAttributes`
 from __future__ import annotations
 
 import copy
-import time
-import uuid
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from botocore import xform_name
-from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
-from botocore.utils import ArgumentGenerator
-from botocore.validate import ParamValidator
-
-from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import get_error_code
 from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.core.errors import StateError, UpdateFailed, UpdateNotSupported, UpdateWithheld
+from driftwarden.core.errors import UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.remediation.write.cloud_control.patch import build_patch
 from driftwarden.remediation.write.desired import format_placeholder_refusal
-from driftwarden.remediation.write.sender import RevertTimeouts, WriteRequest
-from driftwarden.remediation.write.write_errors import (
-    RETRYABLE_CODES,
-    build_update_error,
-    build_validation_error,
-    check_failed_entries,
-)
-from driftwarden.resources.scalars import convert_scalars
+from driftwarden.remediation.write.sender import DryRunSender, LiveSender, WriteOperation
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.responses import EmptyResponseError, NotAddressableError, get_path
@@ -49,33 +33,30 @@ from driftwarden.secrets.placeholders import find_new_placeholder, find_request_
 class UpdateContext:
     """The values and API access for updating one resource.
 
-    Without `clients` it is a dry run: reads are sent, writes are validated and recorded, and nothing waits.
+    With a `DryRunSender`, reads are sent, writes are only validated, and nothing waits.
 
     Attributes:
         desired: All desired properties. Contains plaintext secrets: use it only in requests.
         live: All live properties.
         drifted: Names of the top-level properties to write.
         omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
-        independent: Names of the lists that are still written after another write has failed.
+        safe_after_failure: Names of the lists that are still written after another write has failed.
         withheld: Reason, by name, for each property skipped because it contains a mask or reference.
         requests: The writes so far. Copies share the list.
         warnings: What the requests do besides reverting. Copies share the list.
         has_timed_out: Whether AWS was still applying a request when a wait ended.
     """
 
-    def __init__(  # noqa: PLR0913 - all but one are keywords
+    def __init__(
         self,
         read_context: ReadContext,
         *,
-        clients: Clients | None,
+        sender: LiveSender | DryRunSender,
         desired: Properties,
         live: Properties,
         drifted: frozenset[str],
         omitted: frozenset[str] = frozenset(),
-        independent: frozenset[str] = frozenset(),
-        timeouts: RevertTimeouts | None = None,
-        pause: Callable[[float], None] = time.sleep,
-        check_stack: Callable[[], None] = lambda: None,
+        safe_after_failure: frozenset[str] = frozenset(),
     ) -> None:
         self.read_context = read_context
         self.record: ResourceState = read_context.record
@@ -83,22 +64,21 @@ class UpdateContext:
         self.id_parts = read_context.id_parts
         self.region = read_context.region
         self.live = live
-        self.withheld: dict[str, str] = _find_withheld(desired, live, drifted, read_context)
+
+        self.withheld = _find_withheld(desired, live, drifted, read_context)
         # A withheld property keeps its live value, or stays absent.
         self.desired = {**desired, **{name: live[name] for name in self.withheld if name in live}}
         for name in self.withheld.keys() - live.keys():
             del self.desired[name]
         self.drifted = drifted - self.withheld.keys()
+
         self.omitted = omitted
-        self.independent = independent
+        self.safe_after_failure = safe_after_failure
         self.spec = read_context.spec
-        self.requests: list[WriteRequest] = []
+        self.requests = sender.requests
         self.warnings: list[str] = []
         self.has_timed_out = False
-        self._clients = clients
-        self._timeouts = timeouts or RevertTimeouts()
-        self._pause = pause
-        self._check_stack = check_stack
+        self._sender = sender
         self._declared_operations = _index_operations(self.spec)
         self._needs_main_call = False
 
@@ -230,71 +210,24 @@ class UpdateContext:
                 was sent.
             UpdateFailed: The request failed, or was not sent because an earlier wait timed out.
         """
-        service, action = self._declared_operations[operation]
+        declared = self._declared_operations[operation]
         placeholder = find_request_placeholder(params, (self.live, *self.read_context.responses.values()))
         if placeholder is not None:
             raise UpdateWithheld(
-                f"{service}:{operation} was not sent: "
+                f"{declared.label} was not sent: "
                 f"{format_path(placeholder.path)} would hold {placeholder.kind} instead "
                 "of the value"
             )
         if self.has_timed_out:
             raise UpdateFailed(
-                f"{service}:{operation} was not sent, because {self.id} was still being updated when the "
+                f"{declared.label} was not sent, because {self.id} was still being updated when the "
                 "wait timed out; revert again when AWS has finished"
             )
-        if self._clients is None:
-            return self._simulate(operation, params)
-
-        client = self._clients.single_attempt_client(service, region or self.region)
-        params = convert_scalars(client.meta.service_model.operation_model(operation).input_shape, params)
-        retryable = RETRYABLE_CODES | frozenset(self.spec.retryable_codes)
-        delays = iter(self._timeouts.retry_delays)
-        while True:
-            self.read_context.access.wait_for_quota(service, operation, region or self.region)
-            self._require_unchanged_stack(f"{service}:{operation}")
-            self.requests.append(WriteRequest(operation, action, params))
-            try:
-                response = getattr(client, xform_name(operation))(**params)
-                return check_failed_entries(response, f"{service}:{operation}")
-            except ClientError as error:
-                code = get_error_code(error)
-                if code in already_applied_codes:
-                    return ABSENT
-                pause = next(delays, None)
-                if code not in retryable or pause is None:
-                    raise build_update_error(error, f"{service}:{operation}", code, action) from error
-                self._pause(pause)
-            except ParamValidationError as error:
-                raise build_validation_error(f"{service}:{operation}") from error
-            except BotoCoreError as error:
-                raise UpdateFailed(
-                    f"{service}:{operation} got no response ({type(error).__name__}), so it may or may not "
-                    "have taken effect"
-                ) from error
-
-    def _simulate(self, operation: str, params: Mapping[str, Any]) -> Any:
-        service, action = self._declared_operations[operation]
-        api = self.read_context.access.clients.retrying_client(service, self.region).meta.service_model
-        if operation not in api.operation_names:
-            raise UpdateFailed(f"the installed botocore does not know {service}:{operation}; upgrade it")
-
-        model = api.operation_model(operation)
-        tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.
-        params = convert_scalars(model.input_shape, {**tokens, **params})
-        if model.input_shape and ParamValidator().validate(params, model.input_shape).has_errors():
-            raise build_validation_error(f"{service}:{operation}")
-        self.requests.append(WriteRequest(operation, action, params))
-        generator = ArgumentGenerator(use_member_names=True)
-        if not model.output_shape:
-            return {}
-        return generator.generate_skeleton(model.output_shape)
-
-    def _require_unchanged_stack(self, operation: str) -> None:
-        try:
-            self._check_stack()
-        except StateError as error:
-            raise UpdateFailed(f"{operation} was not sent: {error}") from error
+        if isinstance(self._sender, DryRunSender):
+            return self._sender.simulate(self.read_context, declared, params, self.region)
+        return self._sender.send(
+            self.read_context, declared, params, region or self.region, already_applied_codes
+        )
 
     def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
         """Poll the type's main call until the condition is true. Times out like `poll`."""
@@ -310,12 +243,12 @@ class UpdateContext:
 
         A timeout is a failure only if another request must follow, so it is `call` that raises.
         """
-        if self._clients is None or self.has_timed_out:
+        if isinstance(self._sender, DryRunSender) or self.has_timed_out:
             return False
-        for pause in self._timeouts.poll_delays:
+        for delay in self._sender.timeouts.poll_delays:
             if condition():
                 return True
-            self._pause(pause)
+            self._sender.pause(delay)
         self.has_timed_out = True
         return False
 
@@ -347,13 +280,13 @@ def get_user_tags(value: Any, record: ResourceState) -> dict[str, str]:
     return {key: text for key, text in pairs.items() if not is_aws_managed_tag(key, record)}
 
 
-def _index_operations(spec: ResourceType) -> dict[str, tuple[str, str]]:
-    """Map each write operation of a type to (service, IAM action)."""
-    operations: dict[str, tuple[str, str]] = {}
+def _index_operations(spec: ResourceType) -> dict[str, WriteOperation]:
+    operations = {}
     for write in spec.all_writes:
         for call in list_write_operations(write):
             service = call.service or spec.service
-            operations[call.operation] = service, call.action or get_iam_action(service, call.operation)
+            action = call.action or get_iam_action(service, call.operation)
+            operations[call.operation] = WriteOperation(service, call.operation, action)
     return operations
 
 

@@ -14,10 +14,7 @@ from itertools import groupby
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
 from driftwarden.remediation.write import list_updates
-from driftwarden.remediation.write.declarations import (
-    get_removed_paths,
-    get_written_properties,
-)
+from driftwarden.remediation.write.declarations import get_removed_paths, get_written_properties
 from driftwarden.remediation.write.operations import (
     record_withheld,
     run_check,
@@ -48,7 +45,7 @@ def apply_update(update: UpdateContext) -> None:
 
     Raises:
         UpdateFailed: A write failed. Earlier writes are not rolled back, and later ones are skipped unless
-            they are in `update.independent`.
+            they are in `update.safe_after_failure`.
         UpdateInProgress: Everything was sent, but AWS has not finished.
     """
     declaration = get_declaration(update.spec.name)
@@ -128,7 +125,7 @@ class _WriteSender:
 
     def _attempt(self, write: AnyWrite, send: Callable[[], None]) -> None:
         """Send a part of a write, unless an earlier failure rules it out. A withheld write is no failure."""
-        if self.errors and not _is_independent(write, self._update):
+        if self.errors and not _is_safe_after_failure(write, self._update):
             return
         try:
             with record_withheld(self._update, *_list_paths(self._update, write)):
@@ -164,10 +161,12 @@ class _WriteSender:
                     self._deferred.append(_DeferredRemoval(write, remove))
 
 
-def _is_independent(write: AnyWrite, update: UpdateContext) -> bool:
+def _is_safe_after_failure(write: AnyWrite, update: UpdateContext) -> bool:
     """Return whether a write is sent even after another has failed."""
     paths = filter(update.differs, _list_paths(update, write))
-    return isinstance(write, ListWrite | CustomWrite) and all(path in update.independent for path in paths)
+    return isinstance(write, ListWrite | CustomWrite) and all(
+        path in update.safe_after_failure for path in paths
+    )
 
 
 def _defers_removals(write: AnyWrite) -> bool:

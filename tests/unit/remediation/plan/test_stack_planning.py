@@ -18,6 +18,7 @@ from driftwarden.gate.iam.session_policy import build_grants
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.plan.recreation import prepare_recreation
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.scan.evaluate.mentions import StackNames
@@ -327,7 +328,11 @@ def test_attachment_is_put_back_with_one_valid_request_that_its_session_allows(
     values, drifted = planned.desired.values, planned.desired.drifted
     apply_update(
         UpdateContext(
-            result.read_context, clients=CLIENTS, desired=values, live={}, drifted=drifted, timeouts=NO_DELAYS
+            result.read_context,
+            sender=LiveSender(CLIENTS, NO_DELAYS),
+            desired=values,
+            live={},
+            drifted=drifted,
         )
     )
     ((operation, request),) = (call for call in requests[0] if not call[0].startswith("Get"))

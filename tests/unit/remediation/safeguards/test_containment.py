@@ -15,6 +15,7 @@ from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack
 from driftwarden.remediation.text.plans import render_revert_plan
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.reports.next_steps import StackCommands
@@ -303,11 +304,10 @@ def test_request_to_aws_removes_one_rule_and_does_not_restore_the_other(
     apply_update(
         UpdateContext(
             result.read_context,
-            clients=CLIENTS,
+            sender=LiveSender(CLIENTS, NO_DELAYS),
             desired=values,
             live=live,
             drifted=drifted,
-            timeouts=NO_DELAYS,
         )
     )
     ((operation, request),) = (call for call in requests[0] if not call[0].startswith("Get"))

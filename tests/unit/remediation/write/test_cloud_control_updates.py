@@ -11,6 +11,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.write import writes
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context
@@ -41,11 +42,10 @@ def run_revert(
     )
     update = UpdateContext(
         read_context,
-        clients=clients,
+        sender=LiveSender(clients, NO_DELAYS),
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        timeouts=NO_DELAYS,
     )
     writes.apply_update(update)
 

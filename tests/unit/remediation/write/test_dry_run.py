@@ -18,6 +18,7 @@ from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.remediation.write.cloud_control.patch import Patch
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.sender import DryRunSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.settings import ScanSettings
@@ -45,9 +46,7 @@ def get_advice(planned: ResourcePlan) -> str:
 def test_writer_gets_a_response_without_sending_or_waiting(requests: tuple[Requests, Any]) -> None:
     record = make_record("IAM::ManagedPolicy", {})
     read = create_read_context(record, make_scanner(record, (), "report").access, {})
-    update = UpdateContext(
-        read, clients=None, desired={}, live={}, drifted=frozenset(), pause=lambda _: pytest.fail("waited")
-    )
+    update = UpdateContext(read, sender=DryRunSender(), desired={}, live={}, drifted=frozenset())
     policy = {"PolicyArn": "arn:aws:iam::111122223333:policy/it"}
     version = update.call("CreatePolicyVersion", {**policy, "PolicyDocument": "{}"})["PolicyVersion"]
     assert not update.poll(lambda: pytest.fail("polled"))

@@ -13,6 +13,7 @@ import pytest
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, SecretText
 from driftwarden.remediation.write import update
+from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources import registry
@@ -55,11 +56,10 @@ def make_update(
     access = ReadAccess(region="eu-central-1", clients=CLIENTS, rate_limiter=RateLimiter())
     return UpdateContext(
         ReadContext(spec, record, access, {}),
-        clients=access.clients,
+        sender=LiveSender(access.clients, NO_DELAYS),
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        timeouts=NO_DELAYS,
     )
 
 
@@ -193,11 +193,10 @@ def make_workgroup_update(live: dict[str, Any], desired: dict[str, Any]) -> Upda
     read_context = create_read_context(record, access, {})
     return UpdateContext(
         read_context,
-        clients=access.clients,
+        sender=LiveSender(access.clients, NO_DELAYS),
         desired={**live, **desired},
         live=live,
         drifted=frozenset(desired),
-        timeouts=NO_DELAYS,
     )
 
 
@@ -278,7 +277,7 @@ def test_only_updates_and_state_records_are_written_with_a_writing_client() -> N
         if "clients.single_attempt_client(" in module.read_text(encoding="utf-8")
     }
     # scan_now.py only starts a fleet's state machine, and sends no resource values.
-    assert users == {"cli/commands/scan/run.py", "remediation/write/update.py", "state/bucket.py"}
+    assert users == {"cli/commands/scan/run.py", "remediation/write/sender.py", "state/bucket.py"}
 
 
 def test_cloud_control_writes_only_with_update_resource() -> None:
