@@ -111,9 +111,15 @@ class StepPlanner:
             item.path for item in self.result.differences if item.suppression and item.target in targets
         )
         # A list that is selected by path loses its extra elements even without a capture.
-        strict = all(map(self.builder.is_named, self.differences))
+        drop_extra_pairs = all(map(self.builder.is_named, self.differences))
         desired = build_desired(
-            self.record, self.baseline, self.live, self.context, paths, ignored, strict=strict
+            self.record,
+            self.baseline,
+            self.live,
+            self.context,
+            paths,
+            ignored,
+            drop_extra_pairs=drop_extra_pairs,
         )
         if from_snapshot:
             add_expected_values(desired, self.record, self.baseline, self.context, from_snapshot, ignored)

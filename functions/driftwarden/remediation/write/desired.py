@@ -56,15 +56,15 @@ def build_desired(
     paths: Collection[Path],
     ignored: frozenset[Path] = frozenset(),
     *,
-    strict: bool = False,
+    drop_extra_pairs: bool = False,
 ) -> DesiredProperties:
     """Build the desired properties. Only `paths` are reverted; `ignored` paths keep their live value.
 
-    With `strict`, live-only list elements are dropped even if the baseline is only a template.
+    With `drop_extra_pairs`, a key-value list loses its live-only elements even if the baseline is a template.
     """
     record, expected = apply_controllers(record, baseline.values, live, context)
     baseline = replace(baseline, values=expected)
-    merger = BaselineMerger(record, baseline, context, ignored, strict=strict)
+    merger = BaselineMerger(record, baseline, context, ignored, drop_extra_pairs=drop_extra_pairs)
     desired = DesiredProperties(values=dict(live))
 
     # AWS returns some properties under another name than the template uses.
@@ -74,7 +74,7 @@ def build_desired(
         live_value = live.get(key, live.get(alternates.get(key, ""), ABSENT))
         value = merger.merge_property(key, live_value, [path for path in paths if path[0] == key])
         reason = baseline.unwritable.get(key) or _find_refusal_reason(
-            key, value, live_value, merger.unrecoverable
+            key, value, live_value, merger.notes.unrecoverable
         )
         if reason:
             desired.refused[key] = reason
@@ -90,10 +90,10 @@ def build_desired(
     )
     return replace(
         desired,
-        service_tags=merger.service_tags,
-        possible_defaults=merger.possible_defaults,
-        unknown_paths=merger.unknown_paths,
-        unrecoverable=merger.unrecoverable,
+        service_tags=merger.notes.service_tags,
+        possible_defaults=merger.notes.possible_defaults,
+        unknown_paths=merger.notes.unknown_paths,
+        unrecoverable=merger.notes.unrecoverable,
     )
 
 

@@ -1,0 +1,242 @@
+"""Merge an expected value into a live value, so that a revert changes as little as possible.
+
+For example, the baseline has the tag `team=a`. AWS has `team=b` and a tag that an AWS service wrote. The
+result has `team=a` and the service's tag. Where the baseline has only a mask, the live value stays.
+
+The baseline is the source of the expected values: a capture if the resource has one, or else the template.
+A capture lists all that AWS returned after the deploy, so an extra live key is drift and
+is removed. A template omits the defaults, so against a template an extra key is usually left alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.objects import selects_other_variant
+from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.template import mark_unknown_values
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
+from driftwarden.remediation.write.element_matching import find_live_element, replace_masks_with_unknown
+from driftwarden.resources.scalars import parse_scalar
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.tags import is_aws_managed_tag
+from driftwarden.secrets import MASK, ResolvedBaseline, mask_value
+from driftwarden.secrets.mask import get_nested_value
+
+
+@dataclass(frozen=True, slots=True)
+class MergeNotes:
+    """What a merge does not revert.
+
+    Attributes:
+        service_tags: Keys of the tags that AWS services wrote.
+        possible_defaults: Redacted paths of the extra live values that stay, because there is no capture.
+        unknown_paths: Paths that keep their live value, because the expected one is masked or unresolved.
+        unrecoverable: Paths with neither a known expected value nor a live one.
+    """
+
+    service_tags: list[str] = field(default_factory=list)
+    possible_defaults: list[str] = field(default_factory=list)
+    unknown_paths: list[Path] = field(default_factory=list)
+    unrecoverable: list[Path] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class ValueMerger:
+    """Merges a value recursively, and adds what it keeps to `notes`. `path` is a path in the baseline.
+
+    Attributes:
+        ignored: The paths that keep their live value.
+        has_capture: Whether the expected value comes from a capture.
+        drop_extra_pairs: Whether a key-value list loses its extra elements even without a capture.
+        is_in_list: Whether the value is, or is inside, a list element.
+    """
+
+    record: ResourceState
+    baseline: ResolvedBaseline
+    differ: ResourceDiffer
+    notes: MergeNotes
+    ignored: frozenset[Path]
+    has_capture: bool
+    drop_extra_pairs: bool
+    is_in_list: bool = False
+
+    def merge(self, prop: PropertyContext, expected: Any, actual: Any, path: Path) -> Any:
+        """Return the value to write.
+
+        The live value, `actual`, stays if the path is ignored, the expected value is unknown, or both are
+        equivalent. Otherwise maps and lists are merged part by part, and a scalar gets the expected value.
+        """
+        if prop.path in self.ignored:
+            return actual
+        if expected is UNKNOWN or (isinstance(expected, str) and expected == MASK):
+            # Readers return "" for an unset top-level property, so that is no value to put in place of a
+            # mask.
+            if expected is not UNKNOWN and actual == "" and len(path) == 1:
+                return self._keep_live_value(ABSENT, path)
+            return self._keep_live_value(actual, path)
+        if self._is_equivalent(prop, expected, actual):
+            return actual
+        if isinstance(expected, Mapping):
+            return self._merge_map(prop, expected, actual, path)
+        if isinstance(expected, list):
+            merged = self._merge_list(prop, expected, actual, path)
+            # A list that differs only in the order of preserved elements needs no write. A list that is
+            # missing in AWS is always written, even if it is empty.
+            if self._is_equivalent(prop, merged, actual):
+                return actual
+            return merged
+        if not isinstance(expected, str):
+            return expected
+        return _coerce_to_schema_type(prop, expected)
+
+    def _is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
+        if actual is ABSENT:
+            return False
+        return self.differ.is_equivalent(prop, replace_masks_with_unknown(expected), actual)
+
+    def _keep_live_value(self, actual: Any, path: Path) -> Any:
+        """Record that the baseline has no usable value at `path`, and return the live one."""
+        if actual is ABSENT:
+            self.notes.unrecoverable.append(path)
+        else:
+            self.notes.unknown_paths.append(path)
+        return actual
+
+    def _merge_map(
+        self, prop: PropertyContext, expected: Mapping[str, Any], actual: Any, path: Path
+    ) -> dict[str, Any]:
+        live: Mapping[str, Any] = {}
+        if isinstance(actual, Mapping) and not selects_other_variant(expected, actual):
+            live = actual
+
+        merged: dict[str, Any] = {}
+        for key, value in expected.items():
+            name = self._select_key(prop, key, live)
+            live_value = live.get(name, ABSENT)
+            item = self.merge(prop.get_child(name), value, live_value, (*path, key))
+            if item is not ABSENT:
+                merged[name] = item
+
+        for name, value in live.items():
+            if name not in merged and name not in expected:
+                item = self._merge_extra_key(prop, expected, name, value, path)
+                if item is not ABSENT:
+                    merged[name] = item
+        return merged
+
+    def _merge_extra_key(
+        self, prop: PropertyContext, expected: Mapping[str, Any], name: str, value: Any, path: Path
+    ) -> Any:
+        """Return the value for a key that only the live map has, or ABSENT to remove it."""
+        if _may_have_service_tags(prop) and is_aws_managed_tag(name, self.record):
+            self.notes.service_tags.append(name)
+            return value
+        if self._keeps_extra_keys(prop, expected):
+            printed_path = self.baseline.redactor.redact_path((*prop.path, name))
+            self.notes.possible_defaults.append(format_path(printed_path))
+            return value
+        if self.differ.is_equivalent(prop.get_child(name), ABSENT, value):
+            return value  # It is no drift, for example because it is the default.
+        return self._merge_from_template(prop.get_child(name), value, (*path, name))
+
+    def _select_key(self, prop: PropertyContext, key: str, live: Mapping[str, Any]) -> str:
+        """Return a baseline key as the reader spells it. A captured key need not have the schema's casing."""
+        name = prop.get_schema_name(key)
+        if key in live or (self.has_capture and name not in live):
+            return key
+        return name
+
+    def _merge_from_template(self, prop: PropertyContext, actual: Any, path: Path) -> Any:
+        """Use the template's value for a field that was not captured. Return ABSENT if there is none."""
+        if not self.has_capture:
+            return ABSENT
+        declared = self.differ.template.get_value(prop)
+        if declared is ABSENT:
+            return ABSENT
+
+        merger = replace(self, differ=self.differ.template_differ, has_capture=False, is_in_list=False)
+        return merger.merge(prop, mark_unknown_values(declared), actual, path)
+
+    def _keeps_extra_keys(self, prop: PropertyContext, expected: Any) -> bool:
+        """Return whether to keep live-only keys. Without a capture, they may be AWS defaults.
+
+        AWS adds no defaults to a policy, or to a document that it stores verbatim (`prop.has_exact_types`).
+        """
+        if self.has_capture or self.is_in_list:
+            return False
+        return not prop.has_exact_types and not is_policy(expected)
+
+    def _merge_list(self, prop: PropertyContext, expected: list[Any], actual: Any, path: Path) -> list[Any]:
+        live = list_or_empty(actual)
+        merged = []
+        for index, value in enumerate(expected):
+            differ = self.differ.narrow_to_element(prop, index, replace_masks_with_unknown(value))
+            live_element = find_live_element(differ, prop, expected, index, live)
+            merger = replace(self, differ=differ, is_in_list=True)
+            item = merger.merge(prop.element, value, live_element, (*path, index))
+            if item is not ABSENT:
+                merged.append(item)
+        return [*merged, *self._find_preserved_elements(prop, expected, live)]
+
+    def _find_preserved_elements(
+        self, prop: PropertyContext, expected: list[Any], live: list[Any]
+    ) -> list[Any]:
+        """Return the extra live elements added by siblings, by AWS services, or by an unknown author."""
+        own_elements = self.differ.remove_sibling_values(prop, expected, live)
+        kept = [item for item in live if not any(item is own for own in own_elements)]
+        key_field = _find_key_field(expected, live)
+        if key_field is None:
+            return kept
+
+        known = {item.get(key_field) for item in expected}
+        may_have_service_tags = _may_have_service_tags(prop)
+        keep_extra = not (self.has_capture or self.drop_extra_pairs)
+        for item in own_elements:
+            key = item[key_field]
+            if key in known:
+                continue
+            if may_have_service_tags and is_aws_managed_tag(key, self.record):
+                self.notes.service_tags.append(key)
+                kept.append(item)
+            elif keep_extra:
+                self.notes.possible_defaults.append(self._format_element_path(prop, item, key_field))
+                kept.append(item)
+        return kept
+
+    def _format_element_path(self, prop: PropertyContext, element: Any, key_field: str) -> str:
+        masked = mask_value(prop.path, [element], self.baseline, self.record)
+        key = get_nested_value(masked, (0, key_field))
+        if not isinstance(key, str):
+            key = MASK
+        return format_path((*prop.path, key))
+
+
+def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
+    """Convert to the schema's number or boolean type. Dynamic references always resolve to strings."""
+    kinds = set(prop.shape.json_types)
+    # Text stays text in a free-form map or document, and where the schema allows text or a structure.
+    if prop.is_free_form or kinds & {"string", "object", "array"}:
+        return text
+    return parse_scalar(text, kinds)
+
+
+def _may_have_service_tags(prop: PropertyContext) -> bool:
+    """Match top-level tags, among which those of AWS services are preserved. Nested tags revert in full."""
+    return len(prop.path) == 1 and prop.is_resource_tags
+
+
+def _find_key_field(expected: list[Any], live: list[Any]) -> str | None:
+    """Return the key field of a key-value list, or None for other lists."""
+    for key, value in TAG_FIELD_NAMES:
+        if live and all(isinstance(item, Mapping) and key in item for item in (*expected, *live)):
+            if all(value in item for item in live):
+                return key
+            return None
+    return None
