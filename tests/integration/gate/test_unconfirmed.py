@@ -119,7 +119,8 @@ def test_request_and_outcome_give_the_follow_up_once(
     follow_up = FollowUp("restart the consumers", lambda *_: [("restart",)])
     queue: Any = get_declaration("AWS::SQS::Queue")
     monkeypatch.setattr(
-        "driftwarden.remediation.plan.items.get_declaration", lambda _: replace(queue, follow_up=follow_up)
+        "driftwarden.remediation.plan.follow_ups.get_declaration",
+        lambda _: replace(queue, follow_up=follow_up),
     )
     gate.drift()
     assert approve_and_execute(gate)["ending"] == "reverted"

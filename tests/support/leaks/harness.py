@@ -21,7 +21,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.cli.main import main
-from driftwarden.remediation.plan.items import ItemBuilder
+from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.secrets import Redactor
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
@@ -210,7 +210,7 @@ class LeakHarness:
         try:
             # A request for the stack would leave out every secret. Plan them, as a request by id does.
             with pytest.MonkeyPatch.context() as patch:
-                patch.setattr(ItemBuilder, "_describe_concern", lambda *_: {})
+                patch.setattr(ResourceChecks, "find_concern", lambda *_: None)
                 response = handler(event, context)
             if response_out is not None:
                 response_out.update(response)

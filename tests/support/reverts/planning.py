@@ -77,7 +77,7 @@ def plan_subject_removal(
     )
     scanner = make_scanner(record, siblings, "report")
     with patch(
-        "driftwarden.remediation.plan.items.SafeguardFinder.find", return_value=None
+        "driftwarden.remediation.plan.checks.SafeguardFinder.find", return_value=None
     ):  # It reads from AWS.
         return plan_removal(rescan_offline(scanner, record, live, ScanSettings()), scanner)
 

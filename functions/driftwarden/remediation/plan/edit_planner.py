@@ -7,7 +7,7 @@ Each edit is tried in a dry run. The resulting `RemovalMethod` says `how` the va
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
@@ -56,13 +56,23 @@ class _Trial:
         return replace(self, run=DryRun(blocker=Blocker(RefusalKind.REFUSED, reason)))
 
 
-class EditPlanner:
-    """Plans and collects the edits that remove undeclared values from one resource's properties.
+@dataclass(frozen=True, slots=True)
+class RemovalAttempt:
+    """The result of planning the removal of one value.
 
     Attributes:
-        edits: By printed path, each edit that a `plan_` method has tried, even if it was refused.
-        dependents: By printed path, the other properties that must change along with an edit.
+        method: How the value is removed, or why it cannot be. Redacted.
+        edit: The edit of a property that was tried, if any.
+        dependents: The other properties that must change along with it.
     """
+
+    method: RemovalMethod
+    edit: RemovalEdit | ValueEdit | None = field(default=None, repr=False)
+    dependents: Sequence[Dependent] = ()
+
+
+class EditPlanner:
+    """Plans the edits that remove undeclared values from one resource's properties."""
 
     def __init__(
         self,
@@ -76,20 +86,18 @@ class EditPlanner:
         self.baseline = baseline
         self.context = context
         self.runner = runner
-        self.edits: dict[Path, RemovalEdit | ValueEdit] = {}
-        self.dependents: dict[Path, Sequence[Dependent]] = {}
 
-    def plan_replacement(self, target: Difference) -> RemovalMethod:
-        """Add an edit that overwrites a value with its earlier or initial one, `target.expected`."""
+    def plan_replacement(self, target: Difference) -> RemovalAttempt:
+        """Plan an edit that overwrites a value with its earlier or initial one, `target.expected`."""
         edit = ValueEdit(self.record.resource_type, target.path, target.expected)
         trial = self._simulate(edit)
         if reason := self._find_held_data(target, trial.desired):
             trial = trial.refuse(reason)
         how = "set to AWS's initial value" if is_initial(target) else "set to its earlier value"
-        return self._register(target, edit, trial, how)
+        return self._build_attempt(target, edit, trial, how)
 
-    def plan_unset(self, difference: Difference) -> RemovalMethod:
-        """Add an edit that takes a value out of its property, or else writes its default."""
+    def plan_unset(self, difference: Difference) -> RemovalAttempt:
+        """Plan an edit that takes a value out of its property, or else writes its default."""
         change = _wrap_element(difference, self.record.resource_type)
         prop = get_property(self.record.resource_type, change.path)
         removed = change.live
@@ -101,7 +109,9 @@ class EditPlanner:
             initial = index_entries(prop.get_initial_value(resource=self.live))
             edit = replace(edit, defaults=[initial[key] for key in index_entries(removed) if key in initial])
             if not edit.defaults:
-                return RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
+                return RemovalAttempt(
+                    RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
+                )
 
         # If AWS cannot unset the value, try to write its default instead.
         trial = self._simulate(edit)
@@ -115,37 +125,34 @@ class EditPlanner:
 
         if reason := self._find_refusal_reason(prop, change, removed, trial.desired):
             trial = trial.refuse(reason)
-        return self._register(change, edit, trial, _describe_edit(edit, trial.run))
+        return self._build_attempt(change, edit, trial, _describe_edit(edit, trial.run))
 
-    def find_conflicts(self, paths: Sequence[Path]) -> dict[Path, RemovalMethod]:
-        """Return refusals for the edits at `paths`, last first, until the rest can be applied together.
+    def find_conflicts(self, edits: Mapping[Path, RemovalEdit | ValueEdit]) -> dict[Path, RemovalMethod]:
+        """Return refusals for edits, last first, until the rest can be applied together.
 
         For example, each of two egress rules can be removed, but not both.
         """
         refused = {}
-        remaining = list(paths)
+        remaining = list(edits)
         while len(remaining) > 1:
-            blocker = self._simulate(*(self.edits[path] for path in remaining)).run.blocker
+            blocker = self._simulate(*(edits[path] for path in remaining)).run.blocker
             if not blocker:
                 break
             last = remaining.pop()
             refused[last] = RemovalMethod(cannot=f"together with the other removals, {blocker.reason}")
         return refused
 
-    def _register(
+    def _build_attempt(
         self, change: Difference, edit: RemovalEdit | ValueEdit, trial: _Trial, how: str
-    ) -> RemovalMethod:
-        """Store an edit and its dependent changes, and return the redacted method or refusal."""
+    ) -> RemovalAttempt:
         prop = get_property(self.record.resource_type, change.path)
-        self.edits[change.printed_path] = edit
         redact = self.baseline.redactor.redact_text
         if trial.run.blocker:
-            return RemovalMethod(cannot=redact(trial.run.blocker.reason))
+            return RemovalAttempt(RemovalMethod(cannot=redact(trial.run.blocker.reason)), edit)
 
         complete = add_dependents(self.record.resource_type, trial.desired, self.live)
-        self.dependents[change.printed_path] = complete.dependents
         warnings = tuple(map(redact, (*self._iter_warnings(prop, complete.desired), *trial.run.warnings)))
-        return RemovalMethod(how=redact(how), warnings=warnings)
+        return RemovalAttempt(RemovalMethod(how=redact(how), warnings=warnings), edit, complete.dependents)
 
     def _simulate(self, *edits: RemovalEdit | ValueEdit) -> _Trial:
         desired = apply_edits(DesiredProperties(values=dict(self.live)), edits)

@@ -29,6 +29,7 @@ from driftwarden.remediation.model.plan import (
     StateObjectRef,
     sort_by_severity,
 )
+from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
 from driftwarden.remediation.plan.recreation import prepare_recreation
@@ -36,10 +37,7 @@ from driftwarden.remediation.plan.removal import find_removal_blocker, find_stan
 from driftwarden.remediation.plan.risks import sort_risks
 from driftwarden.remediation.plan.step import ResourcePlan, StepPlanner, build_refusal
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
-from driftwarden.remediation.safeguards.snapshot_values import (
-    describe_earlier_value,
-    find_snapshot_refusal,
-)
+from driftwarden.remediation.safeguards.snapshot_values import describe_earlier_value, find_snapshot_refusal
 from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal, is_requested
@@ -131,24 +129,23 @@ def plan_resource(
     result = prepare_recreation(result, scanner)
     record = result.record
     resource = result.resource
-    baseline = result.resolved_baseline
     physical_id = scanner.resolver.redactor.redact_text(mask_physical_id(record, scanner.state.records))
     refuse = partial(build_refusal, resource, physical_id)
     # `prepare_recreation` has given a baseline to each deleted resource that can be put back.
-    if resource.outcome is Outcome.DELETED and baseline is None:
+    if resource.outcome is Outcome.DELETED and result.resolved_baseline is None:
         advice = format_deletion_advice(scanner.state.ref, record.resource_type)
         return None, [refuse(RefusalKind.DELETED, f"the resource was deleted. {advice}")]
 
-    builder = ItemBuilder(result, scanner, settings.only, settings.compare_snapshot)
+    checks = ResourceChecks(result, scanner, settings.only, settings.compare_snapshot)
     selected = _iter_selected(result, scanner, settings, paths)
-    writable, by_blocker = _split_by_blocker(selected, result, scanner, builder)
+    writable, by_blocker = _split_by_blocker(selected, checks)
     # IAM stores a copy of an inline policy in each of its roles. Plan only for the copies to write.
-    result = select_copies(result, writable)
-    baseline = result.resolved_baseline
+    written_copies = select_copies(result, writable)
+    baseline = written_copies.resolved_baseline
 
     refusals = []
     for blocker, items in by_blocker.items():
-        refusals.append(refuse(blocker.kind, blocker.reason, builder.build_refused(items)))
+        refusals.append(refuse(blocker.kind, blocker.reason, ItemBuilder(checks).build_refused(items)))
     if resource.outcome is Outcome.NOT_COMPARED:
         refusals.append(refuse(RefusalKind.NOT_COMPARED, resource.reason))
     if baseline is None or not writable:
@@ -157,8 +154,8 @@ def plan_resource(
         return None, [refuse(RefusalKind.UNRESOLVABLE, baseline.reason), *refusals]
 
     try:
-        planner = StepPlanner(result, baseline, scanner, writable, physical_id, builder)
-        step, blocked = planner.plan(DryRunner(result, check_access))
+        planner = StepPlanner(written_copies, baseline, writable, physical_id, checks)
+        step, blocked = planner.plan(DryRunner(written_copies, check_access))
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         # One malformed value must not block the revert of other resources.
         fault = log_internal_error(
@@ -189,33 +186,30 @@ def _iter_selected(
 
 
 def _split_by_blocker(
-    differences: Iterable[Difference],
-    result: ResourceScanResult,
-    scanner: ResourceScanner,
-    builder: ItemBuilder,
+    differences: Iterable[Difference], checks: ResourceChecks
 ) -> tuple[list[Difference], dict[Blocker, list[Difference]]]:
     """Return the differences that may be written, and the others by what blocks them."""
     by_blocker: defaultdict[Blocker, list[Difference]] = defaultdict(list)
     unblocked = []
     for item in differences:
-        if blocker := _find_blocker(item, result, scanner, builder):
+        if blocker := _find_blocker(item, checks):
             by_blocker[blocker].append(item)
         else:
             unblocked.append(item)
 
     writable = []
     for item in unblocked:
-        if reason := find_copy_refusal(result, item, unblocked):
+        if reason := find_copy_refusal(checks.result, item, unblocked):
             by_blocker[Blocker(RefusalKind.REFUSED, reason)].append(item)
         else:
             writable.append(item)
     return writable, by_blocker
 
 
-def _find_blocker(
-    difference: Difference, result: ResourceScanResult, scanner: ResourceScanner, builder: ItemBuilder
-) -> Blocker | None:
+def _find_blocker(difference: Difference, checks: ResourceChecks) -> Blocker | None:
     """Return why a difference cannot be reverted, whatever the resource's type."""
+    result = checks.result
+    scanner = checks.scanner
     if reason := find_standing_refusal(difference):
         return Blocker(RefusalKind.REFUSED, reason)
 
@@ -234,9 +228,9 @@ def _find_blocker(
 
     reason = (
         find_snapshot_refusal(result, scanner, difference)
-        or builder.deletions.find_refusal(result.record, difference)
-        or builder.find_unattached()
-        or builder.find_undeployed_grant(difference)
+        or checks.deletions.find_refusal(result.record, difference)
+        or checks.find_missing_attachment()
+        or checks.find_undeployed_grant(difference)
     )
     if reason:
         return Blocker(RefusalKind.REFUSED, reason)

@@ -30,8 +30,9 @@ from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import PlannedResource, PlanRisk, RemovableResource, sort_by_severity
+from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.plan.child_removal import plan_child_removal
-from driftwarden.remediation.plan.edit_planner import EditPlanner
+from driftwarden.remediation.plan.edit_planner import EditPlanner, RemovalAttempt
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
@@ -80,9 +81,9 @@ def plan_removal(
     differences = [item for item in _iter_undeclared(result, scanner) if not is_within(item.path, shown)]
     if not differences or result.resolved_baseline is None or result.read_context is None:
         return None
-    builder = ItemBuilder(result, scanner, only)
+    checks = ResourceChecks(result, scanner, only)
     runner = DryRunner(result, check_access)
-    return _RemovalPlanner(result, result.resolved_baseline, scanner, runner).plan(differences, builder)
+    return _RemovalPlanner(result, result.resolved_baseline, scanner, runner).plan(differences, checks)
 
 
 def _iter_undeclared(result: ResourceScanResult, scanner: ResourceScanner) -> Iterator[Difference]:
@@ -131,34 +132,34 @@ class _RemovalPlanner:
         self.blocker = find_removal_blocker(result, scanner.state)
         self.editor = EditPlanner(result, baseline, scanner.context, runner)
 
-    def plan(self, differences: Sequence[Difference], builder: ItemBuilder) -> ResolvedRemoval:
-        methods: dict[Path, RemovalMethod] = {}
-        for item in differences:
-            if reason := self._find_refusal(item, builder):
-                methods[item.printed_path] = RemovalMethod(cannot=reason)
-            else:
-                methods[item.printed_path] = self._plan_method(item)
-        possible_alone = [path for path in self.editor.edits if not methods[path].cannot]
-        methods.update(self.editor.find_conflicts(possible_alone))
+    def plan(self, differences: Sequence[Difference], checks: ResourceChecks) -> ResolvedRemoval:
+        attempts = {item.printed_path: self._plan_value(item, checks) for item in differences}
+        edits = {path: attempt.edit for path, attempt in attempts.items() if attempt.edit}
+        possible_alone = {path: edit for path, edit in edits.items() if not attempts[path].method.cannot}
+        conflicts = self.editor.find_conflicts(possible_alone)
 
-        items = sort_by_severity(
-            builder.build_removal(
-                item, methods[item.printed_path], self.editor.dependents.get(item.printed_path, ())
-            )
-            for item in differences
-        )
+        builder = ItemBuilder(checks)
+        items = []
+        risks = []
+        for difference in differences:
+            attempt = attempts[difference.printed_path]
+            method = conflicts.get(difference.printed_path, attempt.method)
+            item, item_risks = builder.build_removal(difference, method, attempt.dependents)
+            items.append(item)
+            risks += item_risks
+
         removal = RemovableResource(
             logical_id=self.record.logical_id,
             type=self.record.resource_type,
             physical_id=self.baseline.redactor.redact_text(
                 mask_physical_id(self.record, self.context.siblings)
             ),
-            items=items,
+            items=sort_by_severity(items),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
-        return ResolvedRemoval(removal=removal, edits=self.editor.edits, risks=builder.risks)
+        return ResolvedRemoval(removal=removal, edits=edits, risks=risks)
 
-    def _find_refusal(self, difference: Difference, builder: ItemBuilder) -> str:
+    def _find_refusal(self, difference: Difference, checks: ResourceChecks) -> str:
         """Return why a value must not be removed by any method, or ""."""
         if reason := find_standing_refusal(difference):
             return reason
@@ -169,17 +170,20 @@ class _RemovalPlanner:
         return (
             self.blocker
             or find_snapshot_refusal(self.result, self.scanner, target)
-            or builder.deletions.find_refusal(self.record, target)
-            or builder.find_undeployed_grant(target)
+            or checks.deletions.find_refusal(self.record, target)
+            or checks.find_undeployed_grant(target)
         )
 
-    def _plan_method(self, difference: Difference) -> RemovalMethod:
-        """Plan the first method that applies. An edit of a property is collected in `self.editor`."""
+    def _plan_value(self, difference: Difference, checks: ResourceChecks) -> RemovalAttempt:
+        """Refuse the removal of a value, or plan the first method that applies."""
+        if reason := self._find_refusal(difference, checks):
+            return RemovalAttempt(RemovalMethod(cannot=reason))
+
+        children = self.result.children
         try:
-            if difference.kind is Kind.ADDITION and self.result.children:
-                return plan_child_removal(
-                    self.result.children.additions[difference.path], self.result.children.read, self.runner
-                )
+            if difference.kind is Kind.ADDITION and children:
+                addition = children.additions[difference.path]
+                return RemovalAttempt(plan_child_removal(addition, children.read, self.runner))
             if has_replacement(difference):
                 return self.editor.plan_replacement(difference)
             return self.editor.plan_unset(difference)
@@ -187,4 +191,5 @@ class _RemovalPlanner:
             # One malformed value must not block the removal of others.
             name = f"{self.record.logical_id} ({self.record.resource_type})"
             fault = log_internal_error(log, f"planning removals of {name} failed", error)
-            return RemovalMethod(cannot=f"a value has an unexpected shape ({fault}); remove it by hand")
+            reason = f"a value has an unexpected shape ({fault}); remove it by hand"
+            return RemovalAttempt(RemovalMethod(cannot=reason))

@@ -1,12 +1,6 @@
 """Plan the step of one resource: the update that restores its selected values.
 
 A top-level property that cannot be written becomes a refusal, and the others are still reverted.
-
-Terms:
-    baseline: The expected values, from the template or from a capture (a read just after the deploy).
-    snapshot: The scanner's record of undeclared values. It supplies expected values that the baseline lacks.
-    recreation: The step puts back a deleted attachment, such as a bucket policy.
-    blocker: Why one top-level property cannot be written. The plan shows it as a refusal.
 """
 
 from __future__ import annotations
@@ -15,11 +9,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from driftwarden.compare.controllers import apply_controllers
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome, Path
+from driftwarden.core.model import Outcome
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.items import PlannedChange
@@ -30,17 +23,17 @@ from driftwarden.remediation.model.plan import (
     RefusedResource,
     sort_by_severity,
 )
+from driftwarden.remediation.plan.checks import ResourceChecks
+from driftwarden.remediation.plan.draft import Draft, build_draft
 from driftwarden.remediation.plan.items import ItemBuilder
 from driftwarden.remediation.safeguards import preconditions
 from driftwarden.remediation.safeguards.declared_warnings import list_warnings
 from driftwarden.remediation.safeguards.shared_resources import list_conflict_warnings
-from driftwarden.remediation.safeguards.snapshot_values import is_from_snapshot
 from driftwarden.remediation.write.dependents import add_dependents
-from driftwarden.remediation.write.desired import DesiredProperties, add_expected_values, build_desired
-from driftwarden.remediation.write.dry_run import Blocker, DryRunner, exclude_properties
+from driftwarden.remediation.write.desired import DesiredProperties
+from driftwarden.remediation.write.dry_run import Blocker, DryRunner
 from driftwarden.remediation.write.scope import list_written_paths
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.mask import get_nested_value
 
@@ -70,120 +63,99 @@ class StepPlanner:
         self,
         result: ResourceScanResult,
         baseline: ResolvedBaseline,
-        scanner: ResourceScanner,
         differences: Sequence[Difference],
         physical_id: str,
-        builder: ItemBuilder,
+        checks: ResourceChecks,
     ) -> None:
-        self.builder = builder
+        self.checks = checks
+        self.builder = ItemBuilder(checks)
         self.result = result
         self.record = result.record
         self.baseline = baseline
         self.live = result.live or {}
-        self.context = scanner.context
-        self.acceptances_error = scanner.state.acceptances_error
+        self.context = checks.scanner.context
+        self.acceptances_error = checks.scanner.state.acceptances_error
         self.differences = differences
         self.physical_id = physical_id
         self.is_recreation = result.resource.outcome is Outcome.DELETED
 
-        from_snapshot = [item for item in differences if is_from_snapshot(result, item)]
-        if self.is_recreation:
-            from_baseline = [Difference(path=(name,)) for name in self.record.properties]
-        else:
-            from_baseline = [item for item in differences if item not in from_snapshot]
-
-        _, expected = apply_controllers(self.record, baseline.values, self.live, self.context)
-        recorded_keys = expected.keys() | self.record.properties.keys()
-        paths = [item.path for item in from_baseline if item.path[0] in recorded_keys]
-        self.paths_without_baseline = [
-            item.printed_path for item in from_baseline if item.path[0] not in recorded_keys
-        ]
-        self.desired = self._build_desired(paths, from_snapshot)
-        self.blockers = {
-            name: Blocker(RefusalKind.UNRESOLVABLE, text) for name, text in self.desired.refused.items()
-        }
-
-    def _build_desired(self, paths: list[Path], from_snapshot: list[Difference]) -> DesiredProperties:
-        # Suppressed values stay as they are. A policy has one copy per target, such as a role, so only the
-        # suppressions in the selected copies count. All other differences have the target "".
-        targets = {"", *(item.target for item in self.differences)}
-        ignored = frozenset(
-            item.path for item in self.result.differences if item.suppression and item.target in targets
-        )
-        # A list that is selected by path loses its extra elements even without a capture.
-        drop_extra_pairs = all(map(self.builder.is_named, self.differences))
-        desired = build_desired(
-            self.record,
-            self.baseline,
-            self.live,
-            self.context,
-            paths,
-            ignored,
-            drop_extra_pairs=drop_extra_pairs,
-        )
-        if from_snapshot:
-            add_expected_values(desired, self.record, self.baseline, self.context, from_snapshot, ignored)
-        return desired
-
     def plan(self, runner: DryRunner) -> ResourcePlan:
-        """Leave out each property that cannot be written, and build a step from the others.
+        """Return the step, if anything can be written, and the refusals."""
+        draft = build_draft(self.result, self.baseline, self.differences, self.checks)
+        if self.is_recreation:
+            return self._plan_recreation(draft, runner)
+        return self._plan_update(draft, runner)
 
-        The declared preconditions are checked first, and then the requests in a dry run. There is no step if
-        no property remains, or if a masked value would be lost.
-        """
-        if not self.is_recreation:
-            self._exclude(preconditions.find_blockers(self.record, self.desired, self.live, self.context))
-        if reason := self._explain_lost_masks():
-            return None, [self._refuse(RefusalKind.UNRESOLVABLE, reason)]
+    def _plan_update(self, draft: Draft, runner: DryRunner) -> ResourcePlan:
+        """Leave out the properties that fail a precondition or the dry run, and write the others."""
+        blockers = preconditions.find_blockers(self.record, draft.desired, self.live, self.context)
+        allowed = draft.exclude(blockers, self.live)
+        if refusal := self._refuse_lost_masks(allowed):
+            return None, [refusal]
 
-        if not self.is_recreation:
-            self._exclude(runner.find_blockers(self.desired))
-        elif not self.blockers:
-            blocker = runner.run(self.desired).blocker
-            if blocker:
-                self._exclude(dict.fromkeys(self.desired.drifted, blocker))
+        writable = allowed.exclude(runner.find_blockers(allowed.desired), self.live)
+        if not writable.desired.drifted:
+            return None, [self._refuse_resource(writable)]
+        return self._build_step(writable, runner), list(self._iter_property_refusals(writable))
 
-        # A deleted attachment is put back with all its properties, or not at all.
-        is_partial_recreation = self.is_recreation and bool(self.blockers)
-        if self.desired.drifted and not is_partial_recreation:
-            step = self._build_step(runner.run(self.desired).warnings)
-            return step, list(self._iter_property_refusals())
+    def _plan_recreation(self, draft: Draft, runner: DryRunner) -> ResourcePlan:
+        """Put back a deleted attachment, such as a bucket policy, with all its properties or not at all."""
+        if draft.blockers:
+            return None, [self._refuse_lost_masks(draft) or self._refuse_resource(draft)]
+        if blocker := runner.run(draft.desired).blocker:
+            blocked = draft.exclude(dict.fromkeys(draft.desired.drifted, blocker), self.live)
+            return None, [self._refuse_resource(blocked)]
+        if not draft.desired.drifted:
+            return None, [self._refuse_resource(draft)]
+        return self._build_step(draft, runner), []
 
-        if not self.blockers:
-            return None, [self._refuse(RefusalKind.LEFT_ALONE, self._explain_empty_update())]
-        # Report one refusal with all reasons, under the kind with the highest priority.
-        kind = min((kind for kind, _ in self.blockers.values()), key=_REFUSAL_PRIORITY.index)
-        return None, [self._refuse(kind, _join_reasons(self.blockers.values()))]
-
-    def _explain_lost_masks(self) -> str:
-        """Return why a mask without a live value blocks the whole resource, as it does in cdkd, or ""."""
-        return _join_reasons(
-            self.blockers[str(path[0])]
-            for path in self.desired.unrecoverable
+    def _refuse_lost_masks(self, draft: Draft) -> RefusedResource | None:
+        """Refuse the whole resource, as cdkd does, if a masked expected value has no live value to keep."""
+        reason = _join_reasons(
+            draft.blockers[str(path[0])]
+            for path in draft.desired.unrecoverable
             if get_nested_value(self.baseline.display_values, path) == MASK
         )
+        if not reason:
+            return None
+        return self._refuse(draft, RefusalKind.UNRESOLVABLE, reason, self.differences)
 
-    def _exclude(self, blockers: dict[str, Blocker]) -> None:
-        self.blockers |= blockers
-        self.desired = exclude_properties(self.desired, self.blockers, self.live)
+    def _refuse_resource(self, draft: Draft) -> RefusedResource:
+        """Build one refusal with all reasons why nothing is written."""
+        if blockers := draft.blockers.values():
+            kind = min((blocker.kind for blocker in blockers), key=_REFUSAL_PRIORITY.index)
+            return self._refuse(draft, kind, _join_reasons(blockers), self.differences)
+        reason = self._explain_empty_update(draft.desired)
+        return self._refuse(draft, RefusalKind.LEFT_ALONE, reason, self.differences)
 
-    def _iter_property_refusals(self) -> Iterator[RefusedResource]:
+    def _iter_property_refusals(self, draft: Draft) -> Iterator[RefusedResource]:
         for kind in _REFUSAL_PRIORITY:
-            names = frozenset(name for name, blocker in self.blockers.items() if blocker.kind is kind)
+            names = sorted(name for name, blocker in draft.blockers.items() if blocker.kind is kind)
             if names:
-                yield self._refuse(kind, _join_reasons(self.blockers[name] for name in sorted(names)), names)
+                reason = _join_reasons(draft.blockers[name] for name in names)
+                refused = [item for item in self.differences if item.path[0] in names]
+                yield self._refuse(draft, kind, reason, refused)
 
-    def _build_step(self, warnings: Iterable[str]) -> ResolvedStep:
-        desired = self.desired
+    def _build_step(self, draft: Draft, runner: DryRunner) -> ResolvedStep:
+        desired = draft.desired
+        warnings = runner.run(desired).warnings
         written = list_written_paths(self.record, self.live, desired.values)
         reverted = tuple(item for item in self.differences if overlaps(item.path, written))
-        kept = [*map(self.baseline.redactor.redact_path, desired.unknown_paths), *self.paths_without_baseline]
+        kept = [
+            *map(self.baseline.redactor.redact_path, desired.unknown_paths),
+            *draft.paths_without_baseline,
+        ]
         complete = add_dependents(self.record.resource_type, desired, self.live)
 
         changes = []
+        risks = []
         for item in reverted:
             new_value = get_value(desired.values, item.path[:1])
-            changes.append(self.builder.build_change(item, new_value, complete.list_caused_by(item.path)))
+            change, change_risks = self.builder.build_change(
+                item, new_value, complete.list_caused_by(item.path)
+            )
+            changes.append(change)
+            risks += change_risks
 
         step = PlannedResource(
             logical_id=self.record.logical_id,
@@ -194,44 +166,44 @@ class StepPlanner:
             preserved=self._redact_all(desired.service_tags),
             left_alone=self._redact_all(desired.possible_defaults),
             kept=self._redact_all(map(format_path, kept)),
-            warnings=self._redact_all((*self._iter_warnings(reverted, complete.desired), *warnings)),
+            warnings=self._redact_all((*self._iter_warnings(reverted, desired, complete.desired), *warnings)),
             live_digest=compute_live_digest(self.record, self.baseline, self.live, self.context),
         )
-        return ResolvedStep(step=step, desired=desired, risks=self.builder.risks)
+        return ResolvedStep(step=step, desired=desired, risks=risks)
 
-    def _iter_warnings(self, reverted: Iterable[Difference], complete: DesiredProperties) -> Iterator[str]:
+    def _iter_warnings(
+        self, reverted: Iterable[Difference], desired: DesiredProperties, with_dependents: DesiredProperties
+    ) -> Iterator[str]:
         if self.acceptances_error:
             yield _ACCEPTANCES_WARNING
-        if unread := ", ".join(sorted(self.builder.deletions.unread)):
+        if unread := ", ".join(sorted(self.checks.deletions.unread)):
             yield f"a value names {unread}, which could not be read and may no longer exist"
         if not self.is_recreation:
-            yield from list_warnings(self.record, complete, self.live)
-        yield from list_conflict_warnings(self.record, self.desired, self.context)
+            yield from list_warnings(self.record, with_dependents, self.live)
+        yield from list_conflict_warnings(self.record, desired, self.context)
         for item in reverted:
             path = format_path(item.printed_path) or self.record.logical_id
             if item.kind is Kind.TEMPLATE_MISMATCH:
                 yield f"{path}: template mismatch; a deploy left this value in place"
 
-    def _explain_empty_update(self) -> str:
-        if self.desired.possible_defaults:
+    def _explain_empty_update(self, desired: DesiredProperties) -> str:
+        if desired.possible_defaults:
             return (
                 "only values that the template does not declare differ, and without a snapshot or capture "
                 "they cannot be distinguished from AWS defaults; remove them by hand or accept them"
             )
-        if self.desired.unknown_paths or any(
-            MASK in iter_strings(item.expected) for item in self.differences
-        ):
+        if desired.unknown_paths or any(MASK in iter_strings(item.expected) for item in self.differences):
             return "every drifted value is recorded as a mask or an unresolvable reference"
         return (
             "undeclared values are not removed by default; use --remove-undeclared, add them to the "
             "template and deploy, or accept them"
         )
 
-    def _refuse(self, kind: RefusalKind, reason: str, keys: frozenset[str] | None = None) -> RefusedResource:
-        """Build a refusal for the top-level properties `keys`, or by default for all selected ones."""
-        refused = [item for item in self.differences if keys is None or item.path[0] in keys]
-        changes = self.builder.build_refused(refused)
-        left_alone = self._redact_all(self.desired.possible_defaults)
+    def _refuse(
+        self, draft: Draft, kind: RefusalKind, reason: str, differences: Iterable[Difference]
+    ) -> RefusedResource:
+        changes = self.builder.build_refused(differences)
+        left_alone = self._redact_all(draft.desired.possible_defaults)
         return build_refusal(
             self.result.resource, self.physical_id, kind, self._redact(reason), changes, left_alone
         )

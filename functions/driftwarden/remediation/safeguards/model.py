@@ -22,3 +22,8 @@ class Safeguard:
     level: SeverityLevel
     consequence: str
     reopens_access: bool = False
+
+    @property
+    def only_warns(self) -> bool:
+        """Whether a bulk revert still changes the value."""
+        return not self.reason

@@ -7,7 +7,7 @@ with the item that causes it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -148,3 +148,8 @@ def _add_dependent(
 
 def _split(dotted: str) -> Path:
     return tuple(dotted.split("."))
+
+
+def list_known_changes(dependents: Sequence[Dependent]) -> list[Difference]:
+    """Return the dependent changes, except for those whose new value AWS chooses."""
+    return [dependent.to_difference() for dependent in dependents if dependent.value is not UNKNOWN]

@@ -1,0 +1,107 @@
+"""Check whether a write to one resource must be refused, or raises a concern.
+
+A concern, such as "it loses data", makes the gate leave the write out of a request for a whole stack.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern
+from driftwarden.compare.severity.policies import extract_statements
+from driftwarden.compare.severity.revert_concerns import iter_concerns
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
+from driftwarden.remediation.safeguards.imported import find_import_refusal
+from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
+from driftwarden.remediation.safeguards.model import Safeguard
+from driftwarden.remediation.safeguards.rules import SafeguardFinder
+from driftwarden.remediation.write.dependents import Dependent, list_known_changes
+from driftwarden.resources.registry import find_recreation
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.settings import SnapshotComparer
+
+_LOSES_DATA: Final = Concern("it loses data")
+_ACCESS_TAG_RULE: Final = "C-TAGABAC"
+"""The severity rule for a tag on which access control or backups depend."""
+
+
+class ResourceChecks:
+    """The checks of one scanned resource, which share their reads. `only` is what the revert selects."""
+
+    def __init__(
+        self,
+        result: ResourceScanResult,
+        scanner: ResourceScanner,
+        only: ResourceSelector,
+        compare_snapshot: SnapshotComparer | None = None,
+    ) -> None:
+        self.result = result
+        self.scanner = scanner
+        self.only = only
+        self.deletions = DeletionChecker(scanner, compare_snapshot)
+        self.safeguards = SafeguardFinder(result, scanner, self.deletions)
+
+    def is_selected_by_path(self, difference: Difference) -> bool:
+        """Return whether the scan selects a difference by its own path."""
+        return self.only.names(self.result.record.logical_id, difference.printed_path)
+
+    def find_missing_attachment(self) -> str:
+        """Return a refusal if a write needs a deleted attachment that is not selected too, or ""."""
+        recreation = find_recreation(self.result.record.resource_type)
+        if recreation is None:
+            return ""
+        for other in recreation.requires(self.result.record, self.scanner.context):
+            if not self.only.names(other.logical_id, ()) and self.deletions.is_deleted(other.logical_id):
+                return f"it needs {other.logical_id}, which was deleted; select both, or restore that first"
+        return ""
+
+    def find_undeployed_grant(self, difference: Difference) -> str:
+        """Return a refusal if a write grants access that only an import declared, or ""."""
+        return find_import_refusal(self.scanner, self.result.record, difference, self._may_grant)
+
+    def _may_grant(self, difference: Difference) -> bool:
+        if not difference.path:
+            return True  # A deleted attachment, such as a bucket policy, is put back.
+        if any(item.reopens_access for item in self.safeguards.list_all(difference)):
+            return True
+        # Any value with a concern, such as code or a trust anchor, can give access if it is written.
+        is_written = difference.expected is not ABSENT
+        concerns = (item for item in self._iter_concerns(difference) if item != _LOSES_DATA)
+        return any(is_written or item.reopens_access for item in concerns)
+
+    def find_concern(
+        self, difference: Difference, safeguards: Sequence[Safeguard], dependents: Sequence[Dependent]
+    ) -> Concern | None:
+        """Return one concern about a write: the first that reopens access, or else the first of all."""
+        # Only a safeguard that reopens access counts. The others can stop applying during a run, and the
+        # item must then still equal the approved one.
+        concerns = [Concern(item.reason, reopens_access=True) for item in safeguards if item.reopens_access]
+        for change in (difference, *list_known_changes(dependents)):
+            if change.path:
+                concerns += self._iter_concerns(change)
+        return max(concerns, key=lambda concern: concern.reopens_access, default=None)
+
+    def _iter_concerns(self, difference: Difference) -> Iterator[Concern]:
+        result = self.result
+        if restores_masked_value(result, difference):
+            yield Concern("it restores a credential", reopens_access=True)
+        is_lost = loses_masked_value(result, difference, difference.expected)
+        if is_lost or self.safeguards.list_data_losses(difference):
+            yield _LOSES_DATA
+        if difference.severity and difference.severity.rule == _ACCESS_TAG_RULE:
+            yield Concern(difference.severity.reason)
+
+        if difference.kind is not Kind.ADDITION or extract_statements(difference.live):
+            yield from iter_concerns(difference, result.record.resource_type, result.live or {})
+        elif difference.path[0] == "Members":
+            # A user was added to a group, whose policies may deny access as well as grant it.
+            yield UNREAD_GROUP
+        elif not (difference.severity and difference.severity.highest_level.is_at_least(SeverityLevel.HIGH)):
+            # An added child that is rated high is a grant. Any other may be a limit or a schedule.
+            yield UNKNOWN_EFFECT
