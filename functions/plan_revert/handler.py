@@ -12,14 +12,13 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import StackId, StackState
 from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
-from driftwarden.gate.executor import check_approved, list_stale_paths
 from driftwarden.gate.masked_values import digest_masked_values
 from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.gate.scope import limit_scan, resolve_findings
-from driftwarden.gate.verification import verify_resources
+from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.secrets import LiveResolver
@@ -77,8 +76,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         # An empty `construct_path` stays unset, because the plan id covers each field that is set.
         construct = request.model_dump(include={"construct_path"}, exclude_defaults=True)
         scope = PlanScope(removals=request.removals, **construct)
-    unlimited = stack.create_plan(limit_scan(scan, scope))
-    content = limit_plan(unlimited, scope)
+    full_plan = stack.create_plan(limit_scan(scan, scope))
+    content = limit_plan(full_plan, scope)
     # The time is part of the plan id, so an edit that ended and was made again needs a new approval.
     if ended_at := environment.audit_store.get_ended_findings(content).latest:
         content = content.model_copy(update={"last_ended_at": ended_at})
@@ -107,7 +106,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         nested = []
         if not scope.paths:
             nested = _list_drifted_nested_stacks(environment, stack_id)
-        explanation = _explain_empty_plan(content, unlimited, scan.scanner.state, nested)
+        explanation = _explain_empty_plan(content, full_plan, scan.scanner.state, nested)
         return {**response, **explanation, "number": 0, "name": "", "review": {}}
 
     # The review is checked against the stored plan, which an earlier request may have written.
@@ -134,16 +133,16 @@ def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> 
 
 
 def _explain_empty_plan(
-    content: PlanContent, unlimited: PlanContent, state: StackState, nested: list[str]
+    content: PlanContent, full_plan: PlanContent, state: StackState, nested: list[str]
 ) -> dict[str, Any]:
     """Distinguish a stack without drift from unrevertible drift and from empty state.
 
-    `content` is the plan within the requested scope. `unlimited` also has the items that were left out.
+    `content` is the plan within the requested scope. `full_plan` also has the items that were left out.
     """
     blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
     if content.scope and content.scope.paths:
         blockers = blockers or ["the selected findings have no value that can be written"]
-    elif unlimited.removals and not (content.scope and content.scope.removals):
+    elif full_plan.removals and not (content.scope and content.scope.removals):
         blockers.append(_REMOVALS_ADVICE)
 
     advice = ""

@@ -1,11 +1,138 @@
-"""Compare approved work with a fresh plan."""
+"""Check approved work against a fresh plan, because time passes between a request and its approval.
+
+A job is the approved work on one resource. Its `step` restores expected values, and its `removal` takes away
+undeclared ones. Each is sent only if the fresh plan still has the same entry.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final, TypeVar
 
+from driftwarden.core.answer import Answer
+from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import PlanEntry
-from driftwarden.remediation.model.plan import PlannedResource
+from driftwarden.remediation.apply.evidence import check_reverted
+from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult
+from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RefusalKind, RefusedResource
+from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.scan.stack import StackScanDetails
+
+_Entry = TypeVar("_Entry", bound=PlanEntry)
+_INTERRUPTED_REASON: Final = (
+    "an earlier attempt was interrupted while reverting this resource, which now matches "
+    "neither the plan nor the expected values; inspect it, then request a new revert"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Revalidator:
+    """Decides which jobs of the `approved` plan are still to be sent.
+
+    Attributes:
+        current: The fresh plan, which was made from `scan`.
+        ended: The findings that ended after the request. If they are back, that may be a new edit.
+        attempted: The logical ids for which an earlier attempt stored a result.
+        has_requested_values: Tests whether an entry's masked values are those of the approval request.
+    """
+
+    approved: PlanContent
+    current: PlanContent
+    scan: StackScanDetails
+    ended: EndedFindings
+    attempted: Collection[str]
+    has_requested_values: Callable[[PlanEntry], bool]
+
+    def find_final_result(self, job: RevertJob) -> RevertResult | None:
+        """Return the result of a job that must not or need not be sent, or None if it is ready."""
+        conflict = self._find_conflict(job)
+        if self.ended.is_expired and not self.attempted:
+            return job.build_result(RevertStatus.CHANGED, self._describe_ended_finding(job))
+        if conflict and job.logical_id in self.attempted:
+            return job.build_result(RevertStatus.FAILED, _INTERRUPTED_REASON)
+        if conflict:
+            return job.build_result(
+                RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
+            )
+
+        # An earlier attempt may have ended findings by its own writes, so only the remaining work counts.
+        remaining = self.select_remaining(job)
+        if reason := self._describe_ended_finding(remaining):
+            return job.build_result(RevertStatus.CHANGED, reason)
+        already_reverted = self._check_unplanned_items(job, remaining)
+        if not already_reverted.is_yes:
+            return job.build_result(RevertStatus.CHANGED, already_reverted.reason)
+
+        if remaining.items:
+            return None
+        if self.current.state != self.approved.state:
+            return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
+        return job.build_result(RevertStatus.REVERTED, "already has the expected values; no update was sent")
+
+    def select_remaining(self, job: RevertJob) -> RevertJob:
+        """Return a job without the parts that the fresh plan no longer lists."""
+        remaining = job
+        if _find_entry(self.current.resources, job) is None:
+            remaining = replace(remaining, step=None)
+        if _find_entry(self.current.removals, job) is None:
+            remaining = replace(remaining, removal=None)
+        return remaining
+
+    def _find_conflict(self, job: RevertJob) -> str:
+        """Return how the fresh plan contradicts a job, or ""."""
+        step = _find_entry(self.current.resources, job)
+        removal = _find_entry(self.current.removals, job)
+        refused = [entry for entry in self.current.refused if entry.logical_id == job.logical_id]
+        unread = [entry for entry in refused if entry.kind in (RefusalKind.NOT_COMPARED, RefusalKind.DELETED)]
+        reasons = (_compare_entry(job.step, step, refused), _compare_entry(job.removal, removal, unread))
+        if conflicts := [reason for reason in reasons if reason]:
+            return " and ".join(dict.fromkeys(conflicts))
+
+        for approved, fresh in ((job.step, step), (job.removal, removal)):
+            if approved and fresh and not self.has_requested_values(fresh):
+                return "a masked value changed, or the request has no hash of it"
+        return ""
+
+    def _describe_ended_finding(self, job: RevertJob) -> str:
+        """Return which finding of a job ended after the request, or ""."""
+        for item in job.items:
+            if time := self.ended.times.get((job.logical_id, item.path)):
+                return (
+                    f"the finding on {item.path or job.logical_id} ended at {time}; if the edit was made "
+                    "again, request a new revert"
+                )
+        return ""
+
+    def _check_unplanned_items(self, job: RevertJob, remaining: RevertJob) -> Answer:
+        """Return whether the items that the fresh plan lacks really have their approved values."""
+        result = next((r for r in self.scan.results if r.record.logical_id == job.logical_id), None)
+        pending = {item.path for item in remaining.items}
+        return check_reverted((item for item in job.items if item.path not in pending), result)
+
+
+def _find_entry(entries: Sequence[_Entry], job: RevertJob) -> _Entry | None:
+    return next((entry for entry in entries if entry.logical_id == job.logical_id), None)
+
+
+def _compare_entry(
+    before: PlanEntry | None, current: PlanEntry | None, refused: Sequence[RefusedResource]
+) -> str:
+    """Describe the conflict, or return an empty string if the step is unchanged or already done."""
+    if before is None:
+        return ""
+    if current is not None:
+        if is_unchanged(before, current):
+            return ""
+        return describe_plan_change(before, current)
+
+    if isinstance(before, PlannedResource):
+        refusal = before.find_refusal(refused)
+    else:
+        refusal = next(iter(refused), None)
+    if not refusal:
+        return ""
+    return refusal.reason
 
 
 def is_unchanged(before: PlanEntry, current: PlanEntry) -> bool:

@@ -13,8 +13,28 @@ from driftwarden.gate.documents import (
     VerificationStatus,
     VerifiedResource,
 )
+from driftwarden.remediation.apply.evidence import check_reverted, list_stale_items
+from driftwarden.remediation.model.jobs import build_all_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.scan.stack import StackScanDetails
+
+
+def check_approved(plan: PlanContent, scan: StackScanDetails) -> dict[str, Answer]:
+    """Return by logical id whether a scan shows the planned values of all items."""
+    results = {result.record.logical_id: result for result in scan.results}
+    return {
+        job.logical_id: check_reverted(job.items, results.get(job.logical_id)) for job in build_all_jobs(plan)
+    }
+
+
+def list_stale_paths(plan: PlanContent, scan: StackScanDetails) -> dict[str, list[str]]:
+    """Return by logical id the unreverted paths, if all still have their value from before the revert."""
+    results = {result.record.logical_id: result for result in scan.results}
+    return {
+        job.logical_id: [item.path for item in list_stale_items(job.items, results.get(job.logical_id))]
+        for job in build_all_jobs(plan)
+    }
 
 
 def verify_resources(
@@ -66,23 +86,16 @@ def reconcile_results(
     What is then still unconfirmed may yet take effect, so its paths are removed from the rescan's drift.
     """
     stale = {entry.logical_id: entry.stale_paths for entry in verification.resources}
-    in_sync = list_in_sync(verification)
-    drifted = {(entry.logical_id, entry.path) for entry in verification.still_drifted}
-
-    def settle(result: ResourceResult) -> ResourceResult:
-        name = result.logical_id
-        if result.status is RevertStatus.REVERTED and stale.get(name):
+    settled = []
+    for result in results:
+        if result.status is RevertStatus.REVERTED and stale.get(result.logical_id):
             reason = "a second read returned the earlier value; the next scan shows which one stays"
-            return result.model_copy(update={"status": RevertStatus.UNCONFIRMED, "reason": reason})
-        if result.status is not RevertStatus.UNCONFIRMED:
-            return result
-        if (name, "") in drifted:  # The finding of a deleted resource has no path.
-            return result.model_copy(update={"status": RevertStatus.FAILED, "reason": "it was deleted"})
-        if name not in in_sync or any((name, change.path) in drifted for change in result.remaining):
-            return result
-        return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": "", "remaining": []})
+            settled.append(result.model_copy(update={"status": RevertStatus.UNCONFIRMED, "reason": reason}))
+        elif result.status is RevertStatus.UNCONFIRMED:
+            settled.append(_confirm_result(result, verification))
+        else:
+            settled.append(result)
 
-    settled = list(map(settle, results))
     pending: set[tuple[str, str]] = set()
     for result in settled:
         if result.status is RevertStatus.UNCONFIRMED:
@@ -91,6 +104,19 @@ def reconcile_results(
 
     drift = [entry for entry in verification.still_drifted if (entry.logical_id, entry.path) not in pending]
     return settled, verification.model_copy(update={"still_drifted": drift})
+
+
+def _confirm_result(result: ResourceResult, verification: Verification) -> ResourceResult:
+    name = result.logical_id
+    drifted_paths = {entry.path for entry in verification.still_drifted if entry.logical_id == name}
+    is_deleted = "" in drifted_paths  # The finding of a deleted resource has no path.
+    if is_deleted:
+        return result.model_copy(update={"status": RevertStatus.FAILED, "reason": "it was deleted"})
+
+    still_differs = any(change.path in drifted_paths for change in result.remaining)
+    if still_differs or name not in list_in_sync(verification):
+        return result
+    return result.model_copy(update={"status": RevertStatus.REVERTED, "reason": "", "remaining": []})
 
 
 def determine_run_status(

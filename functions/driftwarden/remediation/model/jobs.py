@@ -8,7 +8,7 @@ from typing import Final, Self
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import Path
-from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
 from driftwarden.remediation.model.status import RevertStatus
@@ -96,6 +96,11 @@ def build_jobs(
             jobs[name] = RevertJob(logical_id=name, resource_type=removal.type, removal=removal, paths=paths)
 
     return [jobs[name] for name in sorted(jobs)]
+
+
+def build_all_jobs(plan: PlanContent) -> list[RevertJob]:
+    """Return the jobs for all changes and removals of a plan, which is what an approval covers."""
+    return build_jobs(plan, SELECT_ALL, SELECT_ALL)
 
 
 def _select_paths(
