@@ -81,31 +81,38 @@ def _process_decision(
             "changed. Submit a new decision for the pending request."
         )
 
-    stored, etag, forgery_error = load_decision(plan_id, approval_requests[0], run, environment)
-    proposed = None
-    if stored is None or forgery_error:
-        proposed = _build_new_decision(approval_requests[0], run, request, environment)
+    approval = approval_requests[0]
+    existing = load_decision(plan_id, approval, run, environment)
+    if existing.decision and not existing.forgery_error:
+        stored = existing.decision
+        was_stored_earlier = True
+    else:
+        proposed = _build_new_decision(approval, run, request, environment)
         if proposed.decision == "approve" and environment.approvals > 1:
             proposed = add_vote(proposed, run, environment)
             missing = environment.approvals - len(proposed.executions)
             if missing > 0:
-                return _build_response(proposed, missing, run)
-        stored = store_decision(proposed, environment, forgery_error, etag)
+                return _build_response(proposed, run, missing=missing)
+        stored = store_decision(proposed, existing, environment)
+        was_stored_earlier = stored is not proposed
 
-    delivered = False
-    if run.status == RUNNING:
-        delivered = resume_execution(environment.clients, approval_requests, stored)
+    if run.status != RUNNING:
+        _require_same_decision(request, stored, delivered=False)
+        raise _build_just_expired_error(plan_id)
+
+    delivered = resume_execution(environment.clients, approval_requests, stored)
     _require_same_decision(request, stored, delivered=delivered)
-
     # A token works only once, so a retry cannot deliver again what its first attempt has delivered.
-    was_stored_earlier = stored is not proposed
-    may_be_delivered_earlier = was_stored_earlier and run.status == RUNNING
-    if not delivered and not may_be_delivered_earlier:
-        raise ApprovalExpired(
-            f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
-            "Request the revert again."
-        )
-    return _build_response(stored, 0, run)
+    if not delivered and not was_stored_earlier:
+        raise _build_just_expired_error(plan_id)
+    return _build_response(stored, run, missing=0)
+
+
+def _build_just_expired_error(plan_id: str) -> ApprovalExpired:
+    return ApprovalExpired(
+        f"The request for plan {plan_id} just expired or was stopped; nothing was changed. "
+        "Request the revert again."
+    )
 
 
 def _require_same_decision(request: DecisionRequest, stored: Decision, *, delivered: bool) -> None:
@@ -115,7 +122,7 @@ def _require_same_decision(request: DecisionRequest, stored: Decision, *, delive
         raise build_already_decided_error(stored, delivered_now=delivered)
 
 
-def _build_response(decision: Decision, missing: int, run: ExecutionInfo) -> dict[str, Any]:
+def _build_response(decision: Decision, run: ExecutionInfo, *, missing: int) -> dict[str, Any]:
     """Log and return the response. `missing` is the number of approvals still required."""
     counts = {"resources": len(decision.resources), "removals": len(decision.removals), "missing": missing}
     response = {"planId": decision.plan_id, "decision": decision.decision, **counts}

@@ -33,22 +33,17 @@ def load_decision(
     return StoredDecision(stored, etag, forgery_error)
 
 
-def store_decision(
-    decision: Decision,
-    environment: GateEnvironment,
-    forgery_error: UnverifiedInvocationError | None,
-    etag: str,
-) -> Decision:
+def store_decision(decision: Decision, existing: StoredDecision, environment: GateEnvironment) -> Decision:
     """Store the decision before it takes effect, so that only one concurrent decision wins.
 
     Concurrent approvals that count each other as votes are one decision.
     """
-    if forgery_error is None:
+    if existing.forgery_error is None:
         return environment.audit_store.put_decision(decision)
     # Write access to the bucket must not be enough to block decisions.
-    environment.audit_store.replace_forged_decision(decision, etag)
+    environment.audit_store.replace_forged_decision(decision, existing.etag)
     report_rejected_invocation(
-        environment, f"{forgery_error} It was replaced by the decision from {decision.execution}."
+        environment, f"{existing.forgery_error} It was replaced by the decision from {decision.execution}."
     )
     return decision
 

@@ -23,7 +23,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import ServiceUnavailableError, UnverifiedInvocationError
 from driftwarden.gate.documents import Decision
-from driftwarden.gate.rules import matches_execution_input
+from driftwarden.gate.rules import matches_cancel_input, matches_decide_input
 
 OPEN_STATE: Final = "Open"
 """The state of `revert` that starts a run."""
@@ -158,7 +158,9 @@ class ExecutionVerifier:
         """Return whether the execution `source` submitted a stored decision after `run` had started."""
         if source.started_at < run.started_at:
             return False
-        return matches_execution_input(decision, source.input, by_approver=source.machine == self.decide_arn)
+        if source.machine == self.decide_arn:
+            return matches_decide_input(decision, source.input)
+        return matches_cancel_input(decision, source.input)
 
     def verify_parent(self, run: ExecutionInfo) -> None:
         """Check that a `revert` execution started this run with exactly this name and input.

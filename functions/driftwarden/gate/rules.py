@@ -115,25 +115,22 @@ def build_decision(
     )
 
 
-def matches_execution_input(
-    decision: Decision, execution_input: Mapping[str, Any], *, by_approver: bool
-) -> bool:
-    """Return whether a stored decision agrees with the input of the execution that it refers to.
-
-    Args:
-        decision: The stored decision.
-        execution_input: Parsed input of that execution.
-        by_approver: True for a `decide` execution; False for `revert`, which may only cancel.
-    """
-    id_field = "planId" if by_approver else "cancel"
-    prefix = str(execution_input.get(id_field))
-    if len(prefix) < SHORT_ID_LENGTH or not decision.plan_id.startswith(prefix):
+def matches_decide_input(decision: Decision, execution_input: Mapping[str, Any]) -> bool:
+    """Return whether the input of a `decide` execution submits a stored approval or rejection."""
+    if not _names_plan(str(execution_input.get("planId")), decision):
         return False
-    if not by_approver:
-        return decision.decision == "cancel"
     # The recorder refuses any other field, which could be meant to narrow the approval.
     is_valid = execution_input.keys() <= {"planId", "decision", "reason", "decidedBy"}
     return is_valid and execution_input.get("decision") == decision.decision and decision.decision != "cancel"
+
+
+def matches_cancel_input(decision: Decision, execution_input: Mapping[str, Any]) -> bool:
+    """Return whether the input of a `revert` execution, which may only cancel, submits a stored decision."""
+    return _names_plan(str(execution_input.get("cancel")), decision) and decision.decision == "cancel"
+
+
+def _names_plan(prefix: str, decision: Decision) -> bool:
+    return len(prefix) >= SHORT_ID_LENGTH and decision.plan_id.startswith(prefix)
 
 
 def matches_plan(decision: Decision, plan: PlanDocument) -> bool:

@@ -28,7 +28,8 @@ from driftwarden.gate.rules import (
     DecisionRequest,
     build_decision,
     build_plan_document,
-    matches_execution_input,
+    matches_cancel_input,
+    matches_decide_input,
     validate_plan,
 )
 from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
@@ -152,12 +153,8 @@ class TestDecision:
     def test_decision_must_match_execution_input(
         self, decision: Decision, execution_input: dict[str, Any], by_approver: bool, expected: bool
     ) -> None:
-        assert (
-            matches_execution_input(
-                decision, {"planId": decision.plan_id, **execution_input}, by_approver=by_approver
-            )
-            is expected
-        )
+        matches = matches_decide_input if by_approver else matches_cancel_input
+        assert matches(decision, {"planId": decision.plan_id, **execution_input}) is expected
 
     def test_rejection_has_no_resources(
         self, approval: Make, plan: PlanDocument, decision_request: Make

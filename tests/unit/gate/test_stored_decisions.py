@@ -16,7 +16,8 @@ from driftwarden.gate.rules import (
     build_already_decided_error,
     build_decision,
     build_plan_document,
-    matches_execution_input,
+    matches_cancel_input,
+    matches_decide_input,
     matches_plan,
 )
 from driftwarden.gate.verification import determine_run_status, reconcile_results, verify_resources
@@ -58,11 +59,11 @@ def test_invalid_decision_is_refused_with_its_reason(
 
 def test_only_a_revert_execution_cancels_and_only_its_own_plan(decision: Decision) -> None:
     cancelled = decision.model_copy(update={"decision": "cancel", "resources": []})
-    assert matches_execution_input(cancelled, {"cancel": decision.plan_id}, by_approver=False)
-    assert not matches_execution_input(cancelled, {"cancel": "0" * 64}, by_approver=False)
-    assert not matches_execution_input(decision, {"cancel": decision.plan_id}, by_approver=False)
+    assert matches_cancel_input(cancelled, {"cancel": decision.plan_id})
+    assert not matches_cancel_input(cancelled, {"cancel": "0" * 64})
+    assert not matches_cancel_input(decision, {"cancel": decision.plan_id})
     submitted = {"planId": decision.plan_id, "decision": "cancel"}
-    assert not matches_execution_input(cancelled, submitted, by_approver=True)
+    assert not matches_decide_input(cancelled, submitted)
 
 
 @pytest.mark.parametrize("change", [{}, {"removals": []}, {"resources": ["Orders"]}])

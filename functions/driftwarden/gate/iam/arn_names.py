@@ -7,12 +7,14 @@ is its physical id. For an inline policy, the names are those in its `Roles`.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.arn_formats import get_arn_kind
 
+_ONLY_WILDCARDS: Final = ()
+"""Without names, each placeholder becomes `*`."""
 _KINDS_WITH_GENERATED_IDS: Final = frozenset(
     {"db-proxy", "db-proxy-endpoint", "network-interface", "queryloggingconfig", "target-group"}
 )
@@ -39,47 +41,55 @@ def matches_type_name(arn_format: str, record: ResourceState) -> bool:
     return bool(kind) and kind in _normalize_name(record.resource_type.rpartition("::")[2])
 
 
-def find_placeholder_values(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
-    """Yield values for a format's placeholders, from a property or the physical id."""
-    placeholder_count = arn_format.count("{}")
-    if not placeholder_count or _lacks_id(get_arn_kind(arn_format), record):
-        yield ()  # Each placeholder becomes `*`.
-        return
-    if not matches_type_name(arn_format, record):
-        # The ARN is that of a parent, such as the role of an inline policy.
-        values = find_names_in_properties(arn_format, record)
-        yield from ((name,) for name in values)
-        # Also try the physical id if no property names the parent, or if the parent is a hosted zone, whose
-        # id a record set may have only there. For IAM, only the properties count.
-        if (values and ":route53:" not in arn_format) or ":iam:" in arn_format:
-            return
-    yield from _split_physical_id(arn_format, record)
+def find_placeholder_values(arn_format: str, record: ResourceState) -> list[tuple[str, ...]]:
+    """Return the names for a format's placeholders, with one tuple for each ARN to build."""
+    if "{}" not in arn_format or _lacks_id(get_arn_kind(arn_format), record):
+        return [_ONLY_WILDCARDS]
+    if matches_type_name(arn_format, record):
+        return _split_physical_id(arn_format, record)
+    return _find_parent_names(arn_format, record)
 
 
-def _split_physical_id(arn_format: str, record: ResourceState) -> Iterator[tuple[str, ...]]:
-    """Yield the parts of the physical id that may fill a format's placeholders."""
-    placeholder_count = arn_format.count("{}")
-    identifier = record.physical_id
-    if identifier.startswith("arn:"):
-        return
-    if identifier.startswith(("http://", "https://")):
-        identifier = identifier.rpartition("/")[2]
-    if ":ssm:" in arn_format:
-        identifier = identifier.lstrip("/")
-    identifier = identifier.removeprefix(f"{get_arn_kind(arn_format)}/")
+def _find_parent_names(arn_format: str, record: ResourceState) -> list[tuple[str, ...]]:
+    """Return the names for the ARN of a parent, such as the role of an inline policy."""
+    named: list[tuple[str, ...]] = [(name,) for name in find_names_in_properties(arn_format, record)]
+    if ":iam:" in arn_format:
+        return named
+    if ":route53:" in arn_format:
+        # A record set may have the id of its hosted zone only in its physical id.
+        return named + _split_physical_id(arn_format, record)
+    return named or _split_physical_id(arn_format, record)
+
+
+def _split_physical_id(arn_format: str, record: ResourceState) -> list[tuple[str, ...]]:
+    """Return the parts of the physical id that may fill a format's placeholders."""
+    if record.physical_id.startswith("arn:"):
+        return []
 
     # A composite id has several parts. Those without a letter, such as a version number, are no names.
-    parts = tuple(identifier.split("|"))
+    parts = tuple(_remove_id_prefix(arn_format, record.physical_id).split("|"))
     if len(parts) > 1:
         parts = tuple(part for part in parts if any(char.isalpha() for char in part))
-    if placeholder_count == 1:
-        path = str(record.properties.get("Path") or "/").strip("/")
-        prefix = ""
-        if ":iam:" in arn_format and path:
-            prefix = f"{path}/"
-        yield from ((prefix + part,) for part in parts)
-    elif parts:
-        yield parts[-placeholder_count:]
+    if not parts:
+        return []
+
+    placeholder_count = arn_format.count("{}")
+    if placeholder_count > 1:
+        return [parts[-placeholder_count:]]
+    iam_path = str(record.properties.get("Path") or "/").strip("/")
+    if ":iam:" in arn_format and iam_path:
+        return [(f"{iam_path}/{part}",) for part in parts]
+    return [(part,) for part in parts]
+
+
+def _remove_id_prefix(arn_format: str, physical_id: str) -> str:
+    """Remove what the ARN does not repeat: the start of a queue's URL, a parameter's slash, or the kind."""
+    name = physical_id
+    if name.startswith(("http://", "https://")):
+        name = name.rpartition("/")[2]
+    if ":ssm:" in arn_format:
+        name = name.lstrip("/")
+    return name.removeprefix(f"{get_arn_kind(arn_format)}/")
 
 
 def _lacks_id(kind: str, record: ResourceState) -> bool:

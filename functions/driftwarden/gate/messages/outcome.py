@@ -23,6 +23,7 @@ from driftwarden.gate.messages.notification import NotificationLinks, build_stac
 from driftwarden.gate.messages.outcome_text import render_outcome_text
 from driftwarden.gate.messages.size import build_largest_fitting
 from driftwarden.notifications.alert.message import Alert
+from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.status import RevertStatus
 
 _SUBJECTS: Final = {
@@ -47,36 +48,56 @@ _LEVELS: Final = {
 
 def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) -> Alert:
     """Build the notification of a run's outcome, truncated to the SNS size limit."""
-    remaining = outcome.still_drifted
-    verified = outcome.verified_resources
-    summary = _SUBJECTS[outcome.ending]
-    level = _LEVELS.get(outcome.ending, "warning")
+    level = _choose_level(outcome)
+    summary = _summarize(outcome)
 
-    # A request for a whole stack has no `findings`, and covers all drift. The most severe is listed first.
-    requested = (outcome.scope or {}).get("findings")
-    requested_but_open = [entry for entry in remaining if requested is None or entry.id in requested]
-    if requested_but_open:
-        level = requested_but_open[0].severity
-        summary += f", {len(remaining):,} still drifted"
-        if outcome.ending is RunStatus.REVERTED:
-            summary = f"{format_count(len(requested_but_open), 'finding')} left out, the rest reverted"
-    elif remaining:
-        # They have alerts of their own, so they do not make a successful revert urgent.
-        summary += f", {format_count(len(remaining), 'other finding')} open"
-
-    if nested := outcome.nested_stacks:
-        summary += f", {len(nested):,} nested stack(s) not reverted"
-    if steps := outcome.follow_ups:
-        summary += f", {format_count(len(steps), 'step')} to take"
-    if level == "info" and (nested or steps):
-        level = "warning"
-
-    def make(limit: int) -> Alert:
+    def build(limit: int) -> Alert:
         payload = _build_outcome_payload(outcome, links, limit)
         return build_stack_notification(payload, render_outcome_text, level, summary)
 
-    longest = max(len(outcome.results), len(verified), len(remaining), len(nested), len(steps))
-    return build_largest_fitting(make, longest)
+    lists = (
+        outcome.results,
+        outcome.verified_resources,
+        outcome.still_drifted,
+        outcome.nested_stacks,
+        outcome.follow_ups,
+    )
+    return build_largest_fitting(build, max(map(len, lists)))
+
+
+def _choose_level(outcome: RunOutcome) -> str:
+    """Return the word that starts the subject. Drift that was not requested has alerts of its own."""
+    if unreverted := _list_requested_drift(outcome):
+        return unreverted[0].severity
+    level = _LEVELS.get(outcome.ending, "warning")
+    if level == "info" and (outcome.nested_stacks or outcome.follow_ups):
+        return "warning"
+    return level
+
+
+def _summarize(outcome: RunOutcome) -> str:
+    unreverted = _list_requested_drift(outcome)
+    summary = _SUBJECTS[outcome.ending]
+    if unreverted and outcome.ending is RunStatus.REVERTED:
+        summary = f"{format_count(len(unreverted), 'finding')} left out, the rest reverted"
+    elif unreverted:
+        summary += f", {len(outcome.still_drifted):,} still drifted"
+    elif outcome.still_drifted:
+        summary += f", {format_count(len(outcome.still_drifted), 'other finding')} open"
+
+    if outcome.nested_stacks:
+        summary += f", {len(outcome.nested_stacks):,} nested stack(s) not reverted"
+    if outcome.follow_ups:
+        summary += f", {format_count(len(outcome.follow_ups), 'step')} to take"
+    return summary
+
+
+def _list_requested_drift(outcome: RunOutcome) -> list[RemainingDrift]:
+    """Return the requested findings that are still open, most severe first."""
+    requested_ids = (outcome.scope or {}).get("findings")
+    if requested_ids is None:
+        return outcome.still_drifted  # The request was for the whole stack.
+    return [entry for entry in outcome.still_drifted if entry.id in requested_ids]
 
 
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
