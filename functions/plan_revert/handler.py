@@ -21,8 +21,10 @@ from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
+from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import LiveResolver
 from plan_revert.runs import find_next_run
+from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step
 from runtime.gate_events import FindingsRequest, RevertRequest, parse_input
@@ -54,14 +56,12 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     request: RevertRequest | FindingsRequest
     if "findings" in execution_input:
         request = parse_input(FindingsRequest, execution_input, "a request for findings")
-        stack_id = environment.find_stack_by_findings(request.findings)
+        stack_id = find_stack_by_findings(environment, request.findings)
     else:
         request = parse_input(RevertRequest, execution_input, "a revert request")
-        stack_id = environment.find_stack_by_name(
-            request.stack, request.region, request.source, request.account
-        )
+        stack_id = find_stack_by_name(environment, request)
 
-    with environment.suggest_known_stacks(stack_id):
+    with suggest_known_stacks(environment, stack_id):
         stack = environment.get_revertible_stack(stack_id)
         stack.check_writer_exists()
         stack.open_store().check_writable(stack.ref)
@@ -70,12 +70,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
     if isinstance(scan.scanner.resolver, LiveResolver):
         scan.scanner.resolver.register_stack_secrets(scan.scanner.state)
 
-    if isinstance(request, FindingsRequest):
-        scope = resolve_findings(request.findings, scan)
-    else:
-        # An empty `construct_path` stays unset, because the plan id covers each field that is set.
-        construct = request.model_dump(include={"construct_path"}, exclude_defaults=True)
-        scope = PlanScope(removals=request.removals, **construct)
+    scope = _resolve_scope(request, scan)
     full_plan = stack.create_plan(limit_scan(scan, scope))
     content = limit_plan(full_plan, scope)
     # The time is part of the plan id, so an edit that ended and was made again needs a new approval.
@@ -109,13 +104,26 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         explanation = _explain_empty_plan(content, full_plan, scan.scanner.state, nested)
         return {**response, **explanation, "number": 0, "name": "", "review": {}}
 
-    # The review is checked against the stored plan, which an earlier request may have written.
-    plan = environment.audit_store.get_plan(stack.ref, plan.plan_id)
-    digests = digest_masked_values(content, environment.clients, environment.key_arn)
-    links = environment.build_approval_links(plan)
-    review = build_review(plan, links, digests, environment.audit_store.get_editors(plan.plan))
+    review = _build_stored_review(environment, content)
     review["reason"] = stack.redactor.redact_text(request.reason)
     return {**response, "review": review, **find_next_run(plan.plan_id, environment)}
+
+
+def _resolve_scope(request: RevertRequest | FindingsRequest, scan: StackScanDetails) -> PlanScope:
+    if isinstance(request, FindingsRequest):
+        return resolve_findings(request.findings, scan)
+    if request.construct_path:
+        return PlanScope(removals=request.removals, construct_path=request.construct_path)
+    # An empty `construct_path` stays unset, because the plan id covers each field that is set.
+    return PlanScope(removals=request.removals)
+
+
+def _build_stored_review(environment: GateEnvironment, content: PlanContent) -> dict[str, Any]:
+    # The review is checked against the stored plan, which an earlier request may have written.
+    stored = environment.audit_store.get_plan(content.ref, content.id)
+    digests = digest_masked_values(content, environment.clients, environment.key_arn)
+    links = environment.build_approval_links(stored)
+    return build_review(stored, links, digests, environment.audit_store.get_editors(stored.plan))
 
 
 def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> list[str]:
