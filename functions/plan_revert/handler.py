@@ -6,23 +6,21 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackId, StackState
+from driftwarden.core.model import StackId
 from driftwarden.gate.documents import Verification, VerificationStatus
 from driftwarden.gate.execution_verifier import VERIFY_STATE
 from driftwarden.gate.masked_values import digest_masked_values
-from driftwarden.gate.messages.outcome_text import render_nested_advice
 from driftwarden.gate.messages.review import build_review
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.gate.scope import limit_scan, resolve_findings
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
-from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
+from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets import LiveResolver
+from plan_revert.empty_plan import explain_empty_plan
 from plan_revert.runs import find_next_run
 from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
 from runtime.function import logger
@@ -32,12 +30,6 @@ from runtime.nested_stacks import list_descendants
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
-
-_MAX_LISTED = 20
-_MAX_REASON_LENGTH = 1200
-_REMOVALS_ADVICE = (
-    'undeclared values stay unless the request has their ids, or "removals": true (--remove-undeclared)'
-)
 
 
 @logger.inject_lambda_context(clear_state=True)
@@ -101,7 +93,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         nested = []
         if not scope.paths:
             nested = _list_drifted_nested_stacks(environment, stack_id)
-        explanation = _explain_empty_plan(content, full_plan, scan.scanner.state, nested)
+        explanation = explain_empty_plan(content, full_plan, scan.scanner.state, nested)
         return {**response, **explanation, "number": 0, "name": "", "review": {}}
 
     review = _build_stored_review(environment, content)
@@ -138,42 +130,6 @@ def _list_drifted_nested_stacks(environment: GateEnvironment, root: StackId) -> 
             logger.warning("Failed to scan nested stack %s (%s)", ref.name, type(error).__name__)
             drifted.append(ref.name)
     return drifted
-
-
-def _explain_empty_plan(
-    content: PlanContent, full_plan: PlanContent, state: StackState, nested: list[str]
-) -> dict[str, Any]:
-    """Distinguish a stack without drift from unrevertible drift and from empty state.
-
-    `content` is the plan within the requested scope. `full_plan` also has the items that were left out.
-    """
-    blockers = [f"{item.logical_id} ({item.kind.value}): {item.reason}" for item in content.refused]
-    if content.scope and content.scope.paths:
-        blockers = blockers or ["the selected findings have no value that can be written"]
-    elif full_plan.removals and not (content.scope and content.scope.removals):
-        blockers.append(_REMOVALS_ADVICE)
-
-    advice = ""
-    if nested:
-        advice = f". {render_nested_advice(nested, content.stack_id)}"
-
-    if blockers:
-        reasons = [shorten(text, _MAX_REASON_LENGTH) for text in truncate_list(blockers, _MAX_LISTED)]
-        explanation = "; ".join(reasons) + advice
-        if {item.kind for item in content.refused} == {RefusalKind.LEFT_ALONE}:
-            verdict = "Every finding was left out, so no approval was requested"
-        else:
-            verdict = "None of the drift can be reverted"
-        return {"outcome": "nothingRevertible", "why": f"{verdict}: {explanation}"}
-    if nested:
-        return {"outcome": "nothingRevertible", "why": f"Stack {content.stack} itself has no drift{advice}"}
-    if not state.records:
-        explanation = (
-            f"Stack {content.stack_id.description} has no resource, so nothing was compared. "
-            "Check the stack's name and region; deploy the stack if it is new."
-        )
-        return {"outcome": "nothingRecorded", "why": explanation}
-    return {"outcome": "nothingToRevert"}
 
 
 def _verify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
