@@ -111,33 +111,47 @@ def parse_event(raw: object, environment: ScannerEnvironment) -> ScanEvent:
             f"The event is not a scan request: {format_validation_error(error)}. "
             "Send stack and region, and for a stack of a fleet also account and source."
         ) from None
-    # A deploy of its parent can delete a nested stack, so it may be missing. A listed stack may not.
-    is_nested = not event.fleet and event.stack not in (event.ref.root.name, event.scan_target)
-    may_end = event.allow_destroyed or is_nested
     account = ""
     if event.role_arn:
         account = get_arn_account(event.role_arn)
-    return event.model_copy(update={"account": account, "allow_destroyed": may_end})
+    return event.model_copy(update={"account": account})
 
 
 def _apply_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent:
     """Overwrite the event's settings with the deployed ones, so that a caller cannot choose them."""
     if listed := environment.settings.get(_LISTED_STACK_KEY):
-        names = {*event.ref.lineage}
-        is_own = listed.scan_target in names and names.isdisjoint(listed.excluded_nested_stacks)
-        if is_own and event.region == listed.target_region:
-            return event.model_copy(update={**dict(listed), "fleet": "", "allow_destroyed": False})
+        configured = _apply_listed_settings(event, listed)
     else:
-        for fleet, settings in environment.settings.items():
-            # A person need not know which fleet has the stack.
-            if event.fleet and event.fleet != fleet:
-                continue
-            if member := _find_member(event, fleet, environment):
-                return event.model_copy(update=dict(settings) | member)
-    raise StackNotWatched(f"This function does not scan stack {event.stack} in {event.region}.")
+        configured = _apply_fleet_settings(event, environment)
+    if configured is None:
+        raise StackNotWatched(f"This function does not scan stack {event.stack} in {event.region}.")
+    return configured
 
 
-def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) -> dict[str, Any]:
+def _apply_listed_settings(event: ScanEvent, listed: ScannerSettings) -> ScanEvent | None:
+    """Return None unless the event names the listed stack, or a stack that is nested in it."""
+    names = {*event.ref.lineage}
+    is_covered = listed.scan_target in names and names.isdisjoint(listed.excluded_nested_stacks)
+    if not is_covered or event.region != listed.target_region:
+        return None
+
+    configured = event.model_copy(update=dict(listed))
+    # A deploy of its parent can delete a nested stack, so it may be missing. A listed stack may not.
+    is_nested = event.stack not in (configured.ref.root.name, listed.scan_target)
+    return configured.model_copy(update={"fleet": "", "allow_destroyed": is_nested})
+
+
+def _apply_fleet_settings(event: ScanEvent, environment: ScannerEnvironment) -> ScanEvent | None:
+    """Return None unless a fleet has the stack. A manual request need not say which one."""
+    for fleet, settings in environment.settings.items():
+        if event.fleet and event.fleet != fleet:
+            continue
+        if member := _load_member_fields(event, fleet, environment):
+            return event.model_copy(update=dict(settings) | member)
+    return None
+
+
+def _load_member_fields(event: ScanEvent, fleet: str, environment: ScannerEnvironment) -> dict[str, Any]:
     """Return the fields that the fleet's last discovery sets for the stack; none if it did not select it."""
     # Imported lazily: the scanners of listed stacks do not need it.
     from runtime.inventory_cache import load_cached_inventory
@@ -152,7 +166,7 @@ def _find_member(event: ScanEvent, fleet: str, environment: ScannerEnvironment) 
         "owner": member.owner or None,
         "fleet": fleet,
         # An event scan leaves a missing stack to the next run.
-        "allow_destroyed": member in inventory.destroyed or bool(event.touched),
+        "allow_destroyed": member in inventory.destroyed or event.is_event_scan,
     }
 
 
