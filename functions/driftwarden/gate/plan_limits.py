@@ -11,8 +11,8 @@ import re
 from collections.abc import Callable
 from functools import partial
 
-from driftwarden.core.model import SeverityLevel
-from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
+from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.remediation.model.plan import (
     PlanContent,
     PlannedResource,
@@ -82,15 +82,17 @@ class _ExclusionRules:
         """Return whether an item is left out, whatever happens to the other items."""
         if isinstance(item, PlannedRemoval) and item.cannot:
             return True
+        # Both are reasons for caution, such as "it denies access". The planner has already cleared the
+        # safeguard of an item that was requested by id, but not its concern.
         if item.safeguard:
             return True
         return bool(item.concern) and not self._has_finding_ids
 
     def is_left_out(self, entry: PlannedResource | RemovableResource, item: PlanItem) -> bool:
-        """Return whether an item is blocked, or must wait for a put-back that is not written."""
+        """Return whether an item is blocked, or removes what may replace a value that is not put back."""
         if self.is_blocked(item):
             return True
-        put_backs = self._put_backs.get((entry.logical_id, item.path_segments), ())
+        put_backs = self._put_backs.get(ItemKey(entry.logical_id, item.path_segments), ())
         if self._unwritten.isdisjoint(put_backs):
             return False
         if self._has_finding_ids:
@@ -98,7 +100,7 @@ class _ExclusionRules:
 
         # In a request for a stack, only the removal of an IAM policy waits, because a role may now depend on
         # it. A critical one is more likely an intruder's, so it is removed anyway.
-        removes_policy = entry.type.startswith("AWS::IAM::") and "to" not in item.model_fields_set
+        removes_policy = entry.type.startswith("AWS::IAM::") and item.target is ABSENT
         return removes_policy and item.severity is not SeverityLevel.CRITICAL
 
 

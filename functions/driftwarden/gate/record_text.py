@@ -131,7 +131,7 @@ def _render_outcome(outcome: RunOutcome) -> Iterator[str]:
 
 
 def _format_change(change: PlannedChange) -> str:
-    return f"{escape_controls(change.path)}: {_format_value(change.live)} -> {_format_value(change.recorded)}"
+    return f"{escape_controls(change.path)}: {_format_value(change.live)} -> {_format_value(change.target)}"
 
 
 def _format_value(value: Any) -> str:

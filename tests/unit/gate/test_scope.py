@@ -12,6 +12,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.scope import build_selector, limit_scan, resolve_findings
+from driftwarden.remediation.model.items import ItemKey
 from driftwarden.remediation.model.plan import PlanScope
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
@@ -91,7 +92,7 @@ def test_replacement_waits_for_its_put_back(
     removal: dict[str, Any], put_back: dict[str, Any], scope: PlanScope, is_removed: bool
 ) -> None:
     plan = make_plan(removal, put_back)
-    plan.put_backs["Orders", ("Tags", "by")] = [("Policy", ("DelaySeconds",))]
+    plan.put_backs[ItemKey("Orders", ("Tags", "by"))] = [ItemKey("Policy", ("DelaySeconds",))]
     assert bool(limit_plan(plan, scope).removals) is is_removed
 
 

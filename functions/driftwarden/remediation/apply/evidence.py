@@ -59,7 +59,7 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     if result is None or result.live is None or result.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
     before = strip_fingerprints(item.live)
-    after = strip_fingerprints(item.recorded)
+    after = strip_fingerprints(item.target)
     for finding in result.findings:
         if _contradicts(finding, path, before, after):
             cause = "differs"

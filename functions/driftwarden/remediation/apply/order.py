@@ -8,20 +8,19 @@ from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import TypeAlias, TypeVar
+from typing import TypeVar
 
 from driftwarden.compare.context import ComparisonContext
-from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.model import ResourceState
+from driftwarden.remediation.model.items import ItemKey
 from driftwarden.resources.registry import find_recreation
 
 J = TypeVar("J")
 R = TypeVar("R")
-_Item: TypeAlias = tuple[str, Path]
-"""The logical id and the printed path of a plan item."""
 
 
 def add_revert_dependencies(
-    context: ComparisonContext, updates: Collection[str], put_backs: Mapping[_Item, list[_Item]]
+    context: ComparisonContext, updates: Collection[str], put_backs: Mapping[ItemKey, list[ItemKey]]
 ) -> dict[str, ResourceState]:
     """Return the stack's records with two more kinds of dependency.
 
@@ -39,20 +38,18 @@ def add_revert_dependencies(
             required = (other.logical_id for other in rule.requires(records[name], context))
             records[name] = replace(records[name], dependencies=(*records[name].dependencies, *required))
 
-    pairs: set[tuple[str, str]] = set()
-    for (name, _), items in put_backs.items():
-        pairs.update((name, first) for first, _ in items if first != name)
-
-    # The resource `first` has a put-back for which a removal from the resource `name` waits.
-    for name, first in sorted(pairs):
+    pairs = {(removal.logical_id, item.logical_id) for removal, items in put_backs.items() for item in items}
+    for waiting, restored in sorted(pairs):
+        if waiting == restored:
+            continue
         # In the template, a policy depends on its role. Keeping that order too would make a cycle.
         kept = [
             other
-            for other in records[first].dependencies
-            if name not in {other, *_find_transitive_dependencies(other, records)}
+            for other in records[restored].dependencies
+            if waiting not in {other, *_find_transitive_dependencies(other, records)}
         ]
-        records[first] = replace(records[first], dependencies=tuple(kept))
-        records[name] = replace(records[name], dependencies=(*records[name].dependencies, first))
+        records[restored] = replace(records[restored], dependencies=tuple(kept))
+        records[waiting] = replace(records[waiting], dependencies=(*records[waiting].dependencies, restored))
     return records
 
 

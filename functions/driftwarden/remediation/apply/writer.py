@@ -14,6 +14,7 @@ from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.remediation.apply.notes import add_withheld
 from driftwarden.remediation.apply.sending import ConvergenceWaiter, send_update
 from driftwarden.remediation.apply.verification import WriteVerifier
+from driftwarden.remediation.model.items import ItemKey
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
@@ -109,8 +110,9 @@ class ResourceWriter:
         names = {str(item.path[0]) for item in selected}
         for item in selected:
             is_element = item.parent is not None
-            # Only removals have an entry. An empty one waits for no put-back.
-            replaces_nothing = self.put_backs.dependencies.get((job.logical_id, item.printed_path)) == []
+            replaces_nothing = self.put_backs.is_independent_removal(
+                ItemKey(job.logical_id, item.printed_path)
+            )
             if not is_element or not replaces_nothing or safeguards.find(item):
                 names.discard(str(item.path[0]))
         return frozenset(names)

@@ -10,7 +10,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT, Path, SeverityLevel
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.versioned import ExtensibleModel
@@ -23,6 +23,13 @@ def _dump_change(finding: Finding) -> dict[str, Any]:
     sides = {"from": finding.live, "to": finding.expected}
     present = {name: to_json_value(value) for name, value in sides.items() if value is not ABSENT}
     return {"path": format_path(finding.path), **present}
+
+
+class ItemKey(NamedTuple):
+    """Identifies a plan item by its resource and its redacted path."""
+
+    logical_id: str
+    path: Path
 
 
 class DependentChange(ExtensibleModel):
@@ -100,7 +107,7 @@ class PlanItem(ExtensibleModel):
         return self.from_
 
     @property
-    def recorded(self) -> Any:
+    def target(self) -> Any:
         """The value after the revert, or ABSENT."""
         if "to" not in self.model_fields_set:
             return ABSENT

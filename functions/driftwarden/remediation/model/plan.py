@@ -13,12 +13,12 @@ from typing import Any, Self, TypeVar
 from pydantic import Field, PrivateAttr, SerializerFunctionWrapHandler, model_serializer
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import Path, SeverityLevel, SourceKind, StateOrigin
+from driftwarden.core.model import SeverityLevel, SourceKind, StateOrigin
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.remediation.model.digest import compute_digest
-from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
+from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.secrets.findings import strip_fingerprints
 
 
@@ -181,7 +181,7 @@ class PlanContent(ExtensibleModel, StackFieldsMixin):
     """Set by the gate: the ids of the findings whose path has a mask, by `LOGICAL_ID:PATH`."""
     last_ended_at: str = ""
     """Set by the gate: when one of the findings last ended. The same edit made again gets a new plan id."""
-    _put_backs: dict[tuple[str, Path], list[tuple[str, Path]]] = PrivateAttr(default_factory=dict)
+    _put_backs: dict[ItemKey, list[ItemKey]] = PrivateAttr(default_factory=dict)
 
     def get_finding_id(self, logical_id: str, path: str) -> str:
         """Return the id of the finding that an item undoes."""
@@ -194,8 +194,8 @@ class PlanContent(ExtensibleModel, StackFieldsMixin):
         return items + [(entry.logical_id, item) for entry in self.removals for item in entry.items]
 
     @property
-    def put_backs(self) -> dict[tuple[str, Path], list[tuple[str, Path]]]:
-        """By removal, the items to restore first, as (logical id, path). Empty in a stored plan."""
+    def put_backs(self) -> dict[ItemKey, list[ItemKey]]:
+        """By removal, the items to restore first. Empty in a stored plan."""
         return self._put_backs
 
     @property

@@ -158,7 +158,7 @@ def _render_step(
 ) -> Iterator[StyledLine]:
     yield StyledLine(f"  ~ {format_resource(step.logical_id, step.type)}", "bad")
     for change in step.changes:
-        yield from format_change_lines(change.path or "put back", change.live, change.recorded)
+        yield from format_change_lines(change.path or "put back", change.live, change.target)
         yield from map(StyledLine, list_item_notes(step.logical_id, change, format_command))
     for key in step.preserved:
         yield StyledLine(
@@ -180,7 +180,7 @@ def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledL
     name = f"{escape_controls(ref.name)}/{format_resource(refusal.logical_id, refusal.type)}"
     yield StyledLine(f"  {glyph} {name}: {verdict} — {escape_controls(refusal.reason)}{advice}", "warn")
     for change in refusal.changes:
-        yield from format_change_lines(change.path, change.live, change.recorded)
+        yield from format_change_lines(change.path, change.live, change.target)
         yield from (StyledLine(f"        {escape_controls(note)}") for note in change.notes)
     yield from _render_left_alone(ref, refusal.left_alone)
 

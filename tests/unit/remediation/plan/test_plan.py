@@ -8,11 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import (
-    NotComparedCause,
-    Properties,
-    ResourceState,
-)
+from driftwarden.core.model import NotComparedCause, Properties, ResourceState
 from driftwarden.remediation.model.digest import compute_live_digest
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.plan.planner import plan_resource
@@ -35,7 +31,7 @@ def test_clean_resource_has_no_step() -> None:
 def test_a_step_goes_from_the_live_value_to_the_recorded_one() -> None:
     planned = expect_step(plan_subject("AWS::SQS::Queue", {"DelaySeconds": 9}, observed={"DelaySeconds": 1}))
     assert planned.properties == ("DelaySeconds",)
-    assert [(c.path, c.live, c.recorded, c.severity) for c in planned.changes] == [
+    assert [(c.path, c.live, c.target, c.severity) for c in planned.changes] == [
         ("DelaySeconds", 9, 1, "medium")
     ]
 
