@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core.formatting.paths import format_path
@@ -13,6 +14,16 @@ from driftwarden.resources.schema import SchemaPath, get_schema
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.warnings import RevertWarning
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class _PropertyChange:
+    """The declared property at a dotted `path` goes from `current` to `target`."""
+
+    path: str
+    prop: Prop
+    target: Any
+    current: Any
 
 
 def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
@@ -26,8 +37,15 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
     Returns:
         One `path: text` string per side effect or possible replacement.
     """
-    warnings = iter_applicable(record, lambda prop: prop.warn, desired, live, RevertWarning.is_triggered_by)
-    declared = tuple(f"{path}: {text}" for path, text in warnings)
+    declared = []
+    for change in _iter_changes(record, desired, live):
+        warning = change.prop.warn
+        if isinstance(warning, RevertWarning):
+            if warning.is_triggered_by(change.target, change.current):
+                declared.append(f"{change.path}: {warning.text}")
+        elif warning:
+            declared.append(f"{change.path}: {warning}")
+
     conditional = [
         f"{format_path(pattern)}: AWS may not be able to change it without a replacement"
         for pattern in _get_conditional_create_only(record)
@@ -38,41 +56,41 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
 
 def list_data_losses(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
     """Return a description of each data loss that this update would cause."""
-    return tuple(text for _, text in iter_applicable(record, _get_data_loss_warning, desired, live))
+    losses = []
+    for change in _iter_changes(record, desired, live):
+        warning = change.prop.warn
+        if not isinstance(warning, RevertWarning):
+            continue
+        if warning.loses_data and warning.when(change.target, change.current):
+            losses.append(warning.text)
+    return tuple(losses)
 
 
-def _get_data_loss_warning(prop: Prop) -> str | RevertWarning:
-    if isinstance(prop.warn, RevertWarning) and prop.warn.loses_data:
-        return prop.warn
-    return ""
+def find_refusals(record: ResourceState, desired: DesiredProperties, live: Properties) -> dict[str, str]:
+    """Return the reason, by dotted path, for each change that the type refuses. In declaration order."""
+    reasons = {}
+    for change in _iter_changes(record, desired, live):
+        refusal = change.prop.refuse
+        if isinstance(refusal, RevertWarning):
+            if refusal.when(change.target, change.current):
+                reasons[change.path] = refusal.text
+        elif refusal:
+            reasons[change.path] = refusal
+    return reasons
 
 
-def _meets_condition(warning: RevertWarning, target: Any, current: Any) -> bool:
-    return warning.when(target, current)
-
-
-def iter_applicable(
-    record: ResourceState,
-    get_warning: Callable[[Prop], str | RevertWarning],
-    desired: DesiredProperties,
-    live: Properties,
-    applies: Callable[[RevertWarning, Any, Any], bool] = _meets_condition,
-) -> Iterator[tuple[str, str]]:
-    """Yield (dotted path, text) for each changed property whose warning applies to the change."""
+def _iter_changes(
+    record: ResourceState, desired: DesiredProperties, live: Properties
+) -> Iterator[_PropertyChange]:
     for path, prop in get_declared_properties(record.resource_type).items():
-        warning = get_warning(prop)
-        if not warning or path.partition(".")[0] not in desired.drifted:
+        if path.partition(".")[0] not in desired.drifted:
             continue
         target = get_path(desired.values, path)
         current = get_path(live, path)
         if target is ABSENT:
             target = prop.reset_value
-        if target == current:
-            continue
-        if isinstance(warning, str):
-            yield path, warning
-        elif applies(warning, target, current):
-            yield path, warning.text
+        if target != current:
+            yield _PropertyChange(path, prop, target, current)
 
 
 def _get_conditional_create_only(record: ResourceState) -> tuple[SchemaPath, ...]:

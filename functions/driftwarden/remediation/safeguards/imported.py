@@ -12,7 +12,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, TypeGuard
 
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.elements import get_element
@@ -104,24 +104,31 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Path, l
     resource. An older version with another value shows that an update sent the latest one. In a list, each
     element to restore must be missing from some older version.
     """
-    latest: Properties | None = None
-    unproven_elements: list[Any] = []
-    for index, version in enumerate(scanner.state.iter_versions(record.logical_id)):
+    versions = iter(scanner.state.iter_versions(record.logical_id))
+    latest: Any = next(versions, None)
+    if latest is ABSENT:
+        return True
+    if not _shows_value(latest, path):
+        return any(version is ABSENT for version in versions)
+
+    def list_elements(version: Properties) -> list[Any]:
+        return list_or_empty(get_element(record.resource_type, version, path))
+
+    # An update of a list, such as a policy's `Roles`, can send only the elements that changed.
+    unproven = [item for item in list_elements(latest) if item not in list_or_empty(live)]
+    for version in versions:
         if version is ABSENT:
             return True
-        # An event can hide a part of a value, which may then equal any other.
-        if not isinstance(version, Mapping) or has_masked(version.get(str(path[0]))):
-            continue
-        # An update of a list, such as a policy's `Roles`, can send only the elements that changed.
-        elements = list_or_empty(get_element(record.resource_type, version, path))
-        if index == 0:
-            latest = version
-            unproven_elements = [item for item in elements if item not in list_or_empty(live)]
-        elif latest is not None and _is_changed(scanner, record, path, version, latest):
-            unproven_elements = [item for item in unproven_elements if item in elements]
-            if not unproven_elements:
+        if _shows_value(version, path) and _is_changed(scanner, record, path, version, latest):
+            unproven = [item for item in unproven if item in list_elements(version)]
+            if not unproven:
                 return True
     return False
+
+
+def _shows_value(version: Any, path: Path) -> TypeGuard[Properties]:
+    """Return whether an event has all of a property. A hidden part may equal any other value."""
+    return isinstance(version, Mapping) and not has_masked(version.get(str(path[0])))
 
 
 def _is_changed(

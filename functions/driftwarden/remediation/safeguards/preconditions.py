@@ -18,7 +18,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
-from driftwarden.remediation.safeguards.declared_warnings import differs_at, iter_applicable
+from driftwarden.remediation.safeguards.declared_warnings import differs_at, find_refusals
 from driftwarden.remediation.safeguards.scaled_values import changes_scaled_value
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts
 from driftwarden.remediation.write.declarations import find_unwritable_reason, get_written_properties
@@ -109,9 +109,9 @@ def _find_refused(
 ) -> dict[str, Blocker]:
     """Find properties that AWS may be able to update but that are unsafe to revert."""
     blockers = {}
-    warnings = list(iter_applicable(record, lambda prop: prop.refuse, desired, live))
+    refusals = find_refusals(record, desired, live)
     # Reversed, so that a property's first declared refusal overwrites its others.
-    for path, text in reversed(warnings):
+    for path, text in reversed(refusals.items()):
         blockers[path.partition(".")[0]] = Blocker(RefusalKind.REFUSED, f"{path}: {text}")
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
