@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sized
 from typing import Any, Final
 
 from driftwarden.core.advice import format_cli_command
@@ -55,7 +56,7 @@ def build_outcome_notification(outcome: RunOutcome, links: NotificationLinks) ->
         payload = _build_outcome_payload(outcome, links, limit)
         return build_stack_notification(payload, render_outcome_text, level, summary)
 
-    lists = (
+    lists: tuple[Sized, ...] = (
         outcome.results,
         outcome.verified_resources,
         outcome.still_drifted,

@@ -133,7 +133,9 @@ class _RemovalPlanner:
         self.editor = EditPlanner(result, baseline, scanner.context, runner)
 
     def plan(self, differences: Sequence[Difference], checks: ResourceChecks) -> ResolvedRemoval:
-        attempts = {item.printed_path: self._plan_value(item, checks) for item in differences}
+        attempts: dict[Path, RemovalAttempt] = {
+            item.printed_path: self._plan_value(item, checks) for item in differences
+        }
         edits = {path: attempt.edit for path, attempt in attempts.items() if attempt.edit}
         possible_alone = {path: edit for path, edit in edits.items() if not attempts[path].method.cannot}
         conflicts = self.editor.find_conflicts(possible_alone)

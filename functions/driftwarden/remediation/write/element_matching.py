@@ -25,8 +25,8 @@ def find_live_element(
     """Return the element of `live` that corresponds to `expected[index]`, or ABSENT."""
     value = expected[index]
     key_fields: list[str] = list(KEY_FIELDS)
-    if isinstance(prop.declared_kind, KeyedList):
-        key_fields = [*prop.declared_kind.key_fields, *KEY_FIELDS]
+    if isinstance(prop.spec.kind, KeyedList):
+        key_fields = [*prop.spec.kind.key_fields, *KEY_FIELDS]
 
     for name in key_fields:
         if isinstance(value, Mapping) and isinstance(value.get(name), str):
