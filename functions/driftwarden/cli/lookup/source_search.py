@@ -27,6 +27,10 @@ SourceQuery: TypeAlias = Callable[[StackSource, str | None], Sequence[StackRef]]
 """Returns the matching stacks of a source in one region, or in all if it is None."""
 
 
+_WHOLE_SOURCE: Final = ""
+"""Takes the place of the region in a failure that is not limited to one."""
+
+
 class SourceSearch:
     """The sources and regions of one command.
 
@@ -40,7 +44,7 @@ class SourceSearch:
     Attributes:
         regions: The selected regions. Empty means the default region, and every region for cdkd.
         stores: The sources, for lookups. They may lack the acceptances and ignore rules.
-        failures: Why a source could not be searched, by (source, region). The region may be empty.
+        failures: Why a source could not be searched, by (source, region).
         other_regions: Where the deployment's records located stacks that the default region lacks.
     """
 
@@ -80,16 +84,16 @@ class SourceSearch:
             except StateError as error:
                 return error
 
-        places = [(kind, region) for kind in SourceKind for region in self._list_regions(kind)]
+        places = [(kind, region) for kind in SourceKind for region in self._prepare_source(kind)]
         results = map_concurrently(lambda place: run(*place), places)
         refs: dict[StackRef, None] = {}
         for (kind, region), result in zip(places, results, strict=True):
             if isinstance(result, StateError):
-                self.failures[kind, region or ""] = str(result)
+                self.failures[kind, region or _WHOLE_SOURCE] = str(result)
             else:
                 refs |= dict.fromkeys(result)
         if gaps := self.stores[SourceKind.CLOUDFORMATION].warnings:
-            self.failures[SourceKind.CLOUDFORMATION, ""] = " ".join(dict.fromkeys(gaps))
+            self.failures[SourceKind.CLOUDFORMATION, _WHOLE_SOURCE] = " ".join(dict.fromkeys(gaps))
         return list(refs)
 
     def search_recorded_regions(self, name: str, query: SourceQuery) -> list[StackRef]:
@@ -191,8 +195,8 @@ class SourceSearch:
             return self._skip_reasons.get(kind, "")
         return ""
 
-    def _list_regions(self, kind: SourceKind) -> Sequence[str | None]:
-        """Return the regions to search in a source, or nothing if it is skipped or unreadable.
+    def _prepare_source(self, kind: SourceKind) -> Sequence[str | None]:
+        """Record where a source is searched, and return those regions. A skipped or unreadable one has none.
 
         What a missing state bucket means depends on the options. If the user named the bucket, it is recorded
         as a failure. Otherwise, it is raised with `--source cdkd`. Without either option, cdkd is skipped.
@@ -200,21 +204,21 @@ class SourceSearch:
         if kind in self._skip_reasons:
             return ()
         if kind is SourceKind.CLOUDFORMATION:
-            return self._list_cloudformation_regions()
+            return self._prepare_cloudformation()
         try:
-            return self._list_cdkd_regions()
+            return self._prepare_cdkd()
         except StateBucketNotFound as error:
             if self._session.options.state_bucket:
-                self.failures[kind, ""] = str(error)
+                self.failures[kind, _WHOLE_SOURCE] = str(error)
             elif self._session.options.source:
                 raise
             else:
                 self._skip_reasons[kind] = "the account has no state bucket"
         except StateError as error:
-            self.failures[kind, ""] = str(error)
+            self.failures[kind, _WHOLE_SOURCE] = str(error)
         return ()
 
-    def _list_cloudformation_regions(self) -> list[str]:
+    def _prepare_cloudformation(self) -> list[str]:
         clients = self._session.clients
         if ALL_REGIONS in self.regions:
             regions = set(list_enabled_regions(clients))
@@ -223,7 +227,7 @@ class SourceSearch:
         self._searched_places[SourceKind.CLOUDFORMATION] = ", ".join(sorted(regions))
         return sorted(regions)
 
-    def _list_cdkd_regions(self) -> Sequence[str | None]:
+    def _prepare_cdkd(self) -> Sequence[str | None]:
         """Return the regions to search in the state bucket. `[None]` searches all with one query."""
         store = self.stores[SourceKind.CDKD]
         if SourceKind.CDKD not in self._searched_places:

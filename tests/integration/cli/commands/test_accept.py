@@ -50,7 +50,7 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
     monkeypatch.setattr(DeploymentLookup, "find", lambda *_: Mock(list_targets=lambda _: []))
     monkeypatch.setattr(command, "find_stack_scanner", lambda *_: None)
     monkeypatch.setattr(command, "invoke_scanner", invoke)
-    monkeypatch.setattr(command, "scan_stacks", None)
+    monkeypatch.setattr("driftwarden.cli.commands.accept.review.scan_stacks", None)
     return sent
 
 

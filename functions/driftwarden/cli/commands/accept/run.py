@@ -1,53 +1,34 @@
-"""The `accept` command: accept one finding by its id, or withdraw that.
-
-An acceptance suppresses a finding while it has one live value, so it must record the value that the user saw.
-That comes from the scanner's stored report if the finding is open there, and otherwise from a new scan.
-
-A scanner stores a finding twice. `stored.finding` is in a report, and has the redacted values.
-`stored.tracked` is in the finding history, and has its state and hashes.
-"""
+"""The `accept` command: accept one finding by its id, or withdraw that."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import Final
 
 from driftwarden.cli.commands.accept import AcceptOptions
+from driftwarden.cli.commands.accept.review import load_for_review, open_stack_source
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding
-from driftwarden.cli.lookup.rule_file import load_ignore_rules
-from driftwarden.cli.lookup.scanner_data import add_snapshots, require_reports_bucket
-from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
+from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.lookup.sources import locate_control_bucket
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import format_cli_command, format_stack_command
-from driftwarden.core.errors import (
-    DeploymentNotFound,
-    DriftwardenError,
-    StackNotWatched,
-    StateError,
-    UsageError,
-)
+from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched, UsageError
 from driftwarden.core.finding_ids import compute_finding_id, require_full_id
-from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import format_change_lines
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import SourceKind
 from driftwarden.core.property_paths import is_within
-from driftwarden.findings.digests import has_redacted_value
-from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.store import load_history
 from driftwarden.fleet.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.watched import WatchedStacks
 from driftwarden.remediation.accept import build_entry, find_refusal
 from driftwarden.reports.display import format_location
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.evaluate.finding_ids import select_findings
-from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import scan_stacks
-from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry, digest_scope
+from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
 from driftwarden.state.control import ControlStore, open_control_store
 
 _SUPPRESSED: Final = "it is already accepted, ignored or declared by another stack"
@@ -78,20 +59,6 @@ def run_accept(options: AcceptOptions) -> int:
     return command.accept(control)
 
 
-class _ReviewedFinding(NamedTuple):
-    """A finding, with what its acceptance records.
-
-    Attributes:
-        value_hash: The keyed hash of its live value, if it has one.
-        scope: A digest of what the template declares at its path. The acceptance ends when that changes.
-    """
-
-    finding: Finding
-    value_hash: str
-    scope: str
-    stack_arn: str
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _AcceptCommand:
     """One run of the command. The session's options locate the state that the stack's scanner reads."""
@@ -102,7 +69,9 @@ class _AcceptCommand:
     reports: ReportBucket | None
 
     def accept(self, control: ControlStore) -> int:
-        finding, value_hash, scope, stack_arn = self._get_reported_finding() or self._scan_for_finding()
+        finding, value_hash, declaration_digest, stack_arn = load_for_review(
+            self.session, self.reports, self.stored, self.options.finding_id
+        )
         if finding.suppression:
             reason = _SUPPRESSED
         else:
@@ -127,7 +96,7 @@ class _AcceptCommand:
 
         text = self.session.redactor.sanitize_text(self.options.reason)
         entry = build_entry(
-            finding, value_hash, scope, accepted_by=self.session.clients.caller_arn, reason=text
+            finding, value_hash, declaration_digest, accepted_by=self.session.clients.caller_arn, reason=text
         )
         control.add_acceptances(stack.ref, stack_arn, {finding.logical_id: [entry]})
         out.print_line("✓ Accepted. The template is unchanged, so a deploy can overwrite the value.")
@@ -155,77 +124,15 @@ class _AcceptCommand:
         """Return the store of the stack's acceptances. The control bucket has those of every account."""
         stack = self.stored.stack
         if stack.source is SourceKind.CDKD:
-            return self._open_source().store.control
+            return open_stack_source(self.session, stack).store.control
         name, owner = locate_control_bucket(self.session)
         return open_control_store(owner, name, stack.account)
-
-    def _get_reported_finding(self) -> _ReviewedFinding | None:
-        """Return the finding as the last scan reported it, because a responder cannot read resources.
-
-        None means that no scanner has it as open or suppressed, so the caller must scan.
-        """
-        tracked = self.stored.tracked
-        finding = self.stored.finding
-        report = self.stored.report
-        if tracked is None:
-            return None
-        is_suppressed = finding is not None and bool(finding.suppression)
-        if not (tracked.is_open or is_suppressed):
-            return None
-
-        scope = ""
-        if tracked.evidence.expectation:
-            scope = tracked.evidence.expectation.acceptance_scope
-        if not (finding and report and report.state):
-            raise self._build_outdated_report_error()
-        # The user reviews the report's value, so it must be the one that the history has.
-        if not (scope and has_redacted_value(tracked.digest, finding)):
-            raise self._build_outdated_report_error()
-        # All masked values look alike, so without an alert the user cannot know that this is a new one.
-        if finding.is_masked and self._has_unsent_change(tracked):
-            raise UsageError(
-                f"The masked value changed again at {tracked.timeline.since}, and no alert has said so yet. "
-                "Nothing was accepted. Wait for that alert, and review it."
-            )
-        value_hash = ""
-        if tracked.evidence.observation:
-            value_hash = tracked.evidence.observation.hash
-        return _ReviewedFinding(finding, value_hash, scope, report.state.stack_arn)
 
     def _describe_author(self) -> str:
         tracked = self.stored.tracked
         if tracked and tracked.is_open:
             return escape_controls(tracked.author_description)
         return f"not looked up yet; run `{self._format_command('explain', self.options.finding_id)}`"
-
-    def _has_unsent_change(self, tracked: TrackedFinding) -> bool:
-        """Return whether the finding has changed since its last alert."""
-        history = self.stored.history
-        if history is None:
-            return False
-        revisions = tracked.revisions
-        sent = history.sent.alerts.get(revisions.id)
-        if sent is None:
-            return False
-        return sent.revision < revisions.number or bool(revisions.pending_since)
-
-    def _build_outdated_report_error(self) -> UsageError:
-        command = self._format_command("scan", self.stored.stack.name)
-        return UsageError(f"The last report lacks what an acceptance needs. Run `{command}` first.")
-
-    def _scan_for_finding(self) -> _ReviewedFinding:
-        """Scan the stack with the caller's credentials, for a finding that no scanner has reported."""
-        source = self._open_source()
-        settings = ScanSettings(undeclared="drift", strict=True, ignore=load_ignore_rules(source))
-        try:
-            state = source.store.load(self.stored.stack.ref)
-        except StateError as error:
-            raise UsageError(f"No scanner reports this finding as open. {error}") from error
-        settings = add_snapshots(source, settings, self.reports)
-        (report,) = scan_stacks([state], source.clients, settings=settings, redactor=source.redactor)
-        (finding,) = select_findings([self.options.finding_id], report.findings)
-        scope = digest_scope(state.records[finding.logical_id], finding.path)
-        return _ReviewedFinding(finding, finding.value_hash, scope, state.origin.stack_arn)
 
     def _is_still_open(self) -> bool:
         if self.reports is None:
@@ -248,12 +155,6 @@ class _AcceptCommand:
                     return logical_id, entry
         status = self._format_command("status", stack.name, "--all")
         raise UsageError(f"This finding is not accepted. `{status}` lists the accepted ones.")
-
-    def _open_source(self) -> CommandSession:
-        stack = self.stored.stack
-        if stack.account != self.session.clients.account_id:
-            raise UsageError(f"The stack is in account {stack.account}. Add --role-arn with a role there.")
-        return switch_source(self.session, stack.source)
 
     def _run_scanner(self) -> bool:
         """Update the finding history now, and return whether that worked. A fleet might wait a day."""

@@ -1,10 +1,6 @@
 """The `compare --jsonl` command: compare recorded and live properties without calling AWS.
 
-Terms:
-- Case: one input line, with a resource's declared properties (the record) and its live ones.
-- Baseline: the expected values, and what is needed to mask their secrets.
-- Gap: a path that could not be compared.
-- Verdict: the output line of a case.
+Each input line has one resource, and gives one output line.
 """
 
 from __future__ import annotations
@@ -58,7 +54,7 @@ _GROUPS = {
 }
 
 
-class _InvalidCaseError(ValueError):
+class _InvalidRequestError(ValueError):
     """An input line is invalid. The message never quotes the line, which may contain secrets."""
 
 
@@ -78,42 +74,42 @@ def compare_lines(lines: Iterable[str | bytes], *, why: bool = False) -> Iterato
 
 def _compare_line(line: str | bytes, why: bool) -> dict[str, Any]:
     try:
-        case = orjson.loads(line)
+        request = orjson.loads(line)
     except orjson.JSONDecodeError:
         return {"id": None, "outcome": "error", "error": "the line is not JSON"}
-    if not isinstance(case, Mapping) or "id" not in case:
+    if not isinstance(request, Mapping) or "id" not in request:
         return {"id": None, "outcome": "error", "error": "the line is not an object with an id"}
     try:
-        return {"id": case["id"], **_compare_case(case, why)}
-    except _InvalidCaseError as error:
+        return {"id": request["id"], **_compare_request(request, why)}
+    except _InvalidRequestError as error:
         problem = str(error)
     except Exception as error:
         problem = f"the line cannot be compared: {log_internal_error(log, 'comparing a line failed', error)}"
-    return {"id": case["id"], "outcome": "error", "error": problem}
+    return {"id": request["id"], "outcome": "error", "error": problem}
 
 
-def _compare_case(case: Mapping[str, Any], why: bool) -> dict[str, Any]:
-    record = _parse_resource(case, str(case.get("logicalId", "")))
+def _compare_request(request: Mapping[str, Any], why: bool) -> dict[str, Any]:
+    record = _parse_resource(request, str(request.get("logicalId", "")))
     if not should_read(record.resource_type):
         return {"outcome": "skipped", "changes": []}
-    live = case.get("aws", ABSENT)
+    live = request.get("aws", ABSENT)
     if live is None:
         return {"outcome": "deleted", "changes": []}
     if not isinstance(live, Mapping):
-        raise _InvalidCaseError("aws must be an object, or null for a deleted resource")
+        raise _InvalidRequestError("aws must be an object, or null for a deleted resource")
     if record.resource_type == NESTED_STACK_TYPE:
         return {"outcome": "unsupported", "changes": []}
-    return _compare_properties(case, record, live, why)
+    return _compare_properties(request, record, live, why)
 
 
 def _compare_properties(
-    case: Mapping[str, Any], record: ResourceState, live: Mapping[str, Any], why: bool
+    request: Mapping[str, Any], record: ResourceState, live: Mapping[str, Any], why: bool
 ) -> dict[str, Any]:
     """Run the steps of a scan that follow the read, and return the result for one line."""
-    state = _build_state(case, record)
+    state = _build_state(request, record)
     context = ComparisonContext(
         region=state.ref.region,
-        account_id=case.get("accountId"),
+        account_id=request.get("accountId"),
         stack=state.ref.name,
         siblings=state.records,
     )
@@ -135,12 +131,12 @@ def _compare_properties(
     differences = expected.compare(live, context, decisions)
     if differences or why:
         register_recorded_secrets(state.records.values(), baseline.redactor)
-    verdict = _build_verdict(_exclude_routine(differences, state.ref, record), baseline, record)
+    response = _build_response(_exclude_routine(differences, state.ref, record), baseline, record)
 
     gaps = find_gaps(record, live, [item.path for item in differences]) + baseline.gaps
     resource = ResourceResult(logical_id="", resource_type="", outcome=Outcome.CLEAN, gaps=gaps)
     if gaps:
-        verdict["gaps"] = list(map(dump_record, baseline.redactor.redact_resource(resource).gaps))
+        response["gaps"] = list(map(dump_record, baseline.redactor.redact_resource(resource).gaps))
     if decisions is not None:
         result = ResourceScanResult(
             record=record,
@@ -150,8 +146,8 @@ def _compare_properties(
             live=live,
             decisions=tuple(decisions),
         )
-        verdict["why"] = [row.to_json() for row in explain_result(result)]
-    return verdict
+        response["why"] = [row.to_json() for row in explain_result(result)]
+    return response
 
 
 def _exclude_routine(differences: list[Difference], ref: StackRef, record: ResourceState) -> list[Difference]:
@@ -166,59 +162,59 @@ def _exclude_routine(differences: list[Difference], ref: StackRef, record: Resou
     ]
 
 
-def _build_verdict(
+def _build_response(
     differences: list[Difference], baseline: ResolvedBaseline, record: ResourceState
 ) -> dict[str, Any]:
     """Group the differences by kind, with whole lists as in `drift --json`."""
-    verdict: dict[str, Any] = {"outcome": "clean", "changes": []}
+    response: dict[str, Any] = {"outcome": "clean", "changes": []}
     for kind, group in _GROUPS.items():
         whole_values = [item.parent or item for item in differences if item.kind is kind]
         by_path = {item.path: item for item in whole_values}
         if findings := [build_finding(item, baseline, record) for item in by_path.values()]:
-            verdict[group] = [serialize_change(finding) for finding in findings]
+            response[group] = [serialize_change(finding) for finding in findings]
 
     if baseline.cause is not None:
-        verdict["outcome"] = "notCompared"
-        verdict["cause"] = str(baseline.cause)
-    if verdict["changes"]:
-        verdict["outcome"] = "drifted"
-    return verdict
+        response["outcome"] = "notCompared"
+        response["cause"] = str(baseline.cause)
+    if response["changes"]:
+        response["outcome"] = "drifted"
+    return response
 
 
-def _build_state(case: Mapping[str, Any], record: ResourceState) -> StackState:
-    siblings = _get_object(case, "siblings")
+def _build_state(request: Mapping[str, Any], record: ResourceState) -> StackState:
+    siblings = _get_object(request, "siblings")
     records = {name: _parse_resource(sibling, name) for name, sibling in siblings.items()}
     records[record.logical_id] = record
-    ref = StackRef(str(case.get("stack", "")), str(case.get("region", "")))
+    ref = StackRef(str(request.get("stack", "")), str(request.get("region", "")))
     return StackState(ref=ref, version=1, records=records, origin=StateOrigin(etag=""))
 
 
-def _parse_resource(case: Any, logical_id: str) -> ResourceState:
-    if not isinstance(case, Mapping):
-        raise _InvalidCaseError("a resource must be an object")
-    if not isinstance(case.get("resourceType"), str):
-        raise _InvalidCaseError("resourceType must be a string")
-    observed = case.get("observedProperties")
+def _parse_resource(request: Any, logical_id: str) -> ResourceState:
+    if not isinstance(request, Mapping):
+        raise _InvalidRequestError("a resource must be an object")
+    if not isinstance(request.get("resourceType"), str):
+        raise _InvalidRequestError("resourceType must be a string")
+    observed = request.get("observedProperties")
     if observed is not None and not isinstance(observed, Mapping):
-        raise _InvalidCaseError("observedProperties must be an object")
+        raise _InvalidRequestError("observedProperties must be an object")
     return ResourceState(
         logical_id=logical_id,
-        resource_type=case["resourceType"],
-        physical_id=str(case.get("physicalId", "")),
-        properties=_get_object(case, "properties"),
+        resource_type=request["resourceType"],
+        physical_id=str(request.get("physicalId", "")),
+        properties=_get_object(request, "properties"),
         observed=observed,
-        attributes=_get_object(case, "attributes"),
-        provisioned_by=str(case.get("provisionedBy", "sdk")),
-        no_echo_leaves=tuple(_parse_paths(case.get("noEchoLeaves"))),
+        attributes=_get_object(request, "attributes"),
+        provisioned_by=str(request.get("provisionedBy", "sdk")),
+        no_echo_leaves=tuple(_parse_paths(request.get("noEchoLeaves"))),
     )
 
 
-def _get_object(case: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    value = case.get(key)
+def _get_object(request: Mapping[str, Any], key: str) -> Mapping[str, Any]:
+    value = request.get(key)
     if value is None:
         return {}
     if not isinstance(value, Mapping):
-        raise _InvalidCaseError(f"{key} must be an object")
+        raise _InvalidRequestError(f"{key} must be an object")
     return value
 
 

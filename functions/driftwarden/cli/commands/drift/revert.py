@@ -1,10 +1,4 @@
-"""`drift --revert` for one scanned stack: prints the plan, applies it, and reports the drift that remains.
-
-A selected path is one that `--only` names, such as `Tags` in `--only Orders:Tags`.
-
-A job has the writes to one resource. A removal deletes a live value that the template does not declare. A
-safeguard keeps a value whose revert could do damage.
-"""
+"""`drift --revert` for one scanned stack: prints the plan, applies it, and reports what remains."""
 
 from __future__ import annotations
 
@@ -17,12 +11,11 @@ from typing import Final
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.confirm import confirm_changes
 from driftwarden.cli.commands.drift.remaining import print_remaining_drift
+from driftwarden.cli.commands.drift.selected_paths import list_missed_paths
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.findings import ResourceResult, StackReport
-from driftwarden.core.formatting.paths import format_path, matches_path
-from driftwarden.core.model import Outcome, Path, StackRef
+from driftwarden.core.model import StackRef
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
@@ -47,7 +40,7 @@ _NON_FAILING_REFUSALS: Final = frozenset({RefusalKind.NOT_COMPARED, RefusalKind.
 def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackScanDetails) -> int:
     """Print the plan of one stack, apply it if the user agrees, and return the exit code.
 
-    A dry run succeeds. So does a plan that the user declines, unless paths were selected. Otherwise, the code
+    A dry run succeeds. So does a plan that the user declines, unless --only names a path. Otherwise, the code
     is PARTIAL if a write failed or was refused, a value had to stay, or a selected path may still differ.
     """
     plan = plan_stack(scanned)
@@ -86,16 +79,26 @@ def revert_stack(session: CommandSession, options: DriftOptions, scanned: StackS
     summary = render_summary(results, plan.refused, kept_count)
     session.out.print_lines([*render_follow_ups(results), summary])
 
-    selection_status = _check_selected_paths(session, scanned.report, settings.only, jobs)
-    if kept_count or _has_failures(plan, results):
+    missed = list_missed_paths(scanned.report, settings.only, jobs)
+    _warn_of_missed_paths(session, missed)
+    if missed or kept_count or _has_failures(plan, results):
         return PARTIAL
-    return selection_status
+    return SUCCESS
 
 
 def report_nothing_to_revert(session: CommandSession, scanned: StackScanDetails) -> int:
     """Print the open findings of a stack that needs no revert, and return the exit code."""
     print_remaining_drift(session, scanned, results=[])
-    return _check_selected_paths(session, scanned.report, scanned.settings.only, jobs=[])
+    missed = list_missed_paths(scanned.report, scanned.settings.only, jobs=[])
+    _warn_of_missed_paths(session, missed)
+    if missed:
+        return PARTIAL
+    return SUCCESS
+
+
+def _warn_of_missed_paths(session: CommandSession, missed: Sequence[str]) -> None:
+    if missed:
+        session.out.warn(f"selected but not reverted: {', '.join(missed)}")
 
 
 def _count_kept_values(plan: PlanContent, *, with_removals: bool) -> int:
@@ -123,42 +126,6 @@ def _format_revert_command(ref: StackRef, logical_id: str, path: str) -> str:
     else:
         only = logical_id
     return shlex.join(("driftwarden", "drift", *stack, "--revert", "--only", only))
-
-
-def _check_selected_paths(
-    session: CommandSession, report: StackReport, only: ResourceSelector, jobs: Sequence[RevertJob]
-) -> int:
-    """Return PARTIAL, with a warning, if a selected path may have a finding that no job reverts."""
-    missed = []
-    for resource in report.resources:
-        for path in only.paths.get(resource.logical_id, ()):
-            if _may_still_differ(report, resource, path, jobs):
-                missed.append(f"{resource.logical_id}:{format_path(path)}")
-
-    if missed:
-        session.out.warn(f"selected but not reverted: {', '.join(missed)}")
-        return PARTIAL
-    return SUCCESS
-
-
-def _may_still_differ(
-    report: StackReport, resource: ResourceResult, path: Path, jobs: Sequence[RevertJob]
-) -> bool:
-    """Return whether a selected path may have a finding that no job reverts."""
-    drifted = [finding.path for finding in report.findings if finding.logical_id == resource.logical_id]
-    in_same_property = [found for found in drifted if matches_path(path[:1], found)]
-    selected = {found for found in in_same_property if matches_path(path, found)}
-    if selected:
-        reverted: set[Path] = set()
-        for job in jobs:
-            if job.logical_id == resource.logical_id:
-                reverted.update(job.paths)
-        return not selected.issubset(reverted)
-
-    if in_same_property:
-        return True  # The rest of the path may be mistyped.
-    was_compared = not resource.cause and resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED)
-    return not was_compared
 
 
 def _execute_revert(

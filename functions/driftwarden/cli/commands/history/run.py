@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from driftwarden.cli.commands.history import HistoryOptions
 from driftwarden.cli.exit_codes import SUCCESS
@@ -36,25 +36,33 @@ _NO_LAST_DAY: Final = "~"
 """Sorts after every date."""
 
 
-def run_history(options: HistoryOptions) -> int:
-    """Print the selected events, oldest first. `since` and `until` are inclusive timestamp prefixes.
+class _Period(NamedTuple):
+    """Two inclusive timestamp prefixes. `2026-01-31` includes that whole day, and "" sets no limit."""
 
-    For example, `2026-01-31` as `until` includes that whole day. An empty one sets no limit.
-    """
+    since: str
+    until: str
+
+    @property
+    def first_day(self) -> str:
+        return self.since[:_DAY_LENGTH]
+
+    @property
+    def last_day(self) -> str:
+        return self.until[:_DAY_LENGTH] or _NO_LAST_DAY
+
+    def includes(self, timestamp: str) -> bool:
+        return self.since <= timestamp and timestamp[: len(self.until)] <= self.until
+
+
+def run_history(options: HistoryOptions) -> int:
+    """Print the selected events, oldest first."""
     session = create_session(options, prints_document=options.as_json, regions=options.regions)
     bucket = require_reports_bucket(session)
-    since = options.since
-    until = options.until
-    if until and since[: len(until)] > until:
-        raise UsageError("--since is later than --until.")
-    if not (options.names or since or until):
-        since = (datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat()
+    period = _select_period(options)
 
     results = StoredResults(bucket)
     selection = StackFilter(options.names, results.modified, regions=options.regions, source=options.source)
-    first_day = since[:_DAY_LENGTH]
-    last_day = until[:_DAY_LENGTH] or _NO_LAST_DAY
-    events = _load_events(session, bucket, results, selection.stacks, first_day, last_day)
+    events = _load_events(session, bucket, results, selection.stacks, period)
     events = list(_add_construct_paths(events))
     selection.check_names(bucket, {event.finding_id: event.construct_path for event in events})
 
@@ -62,11 +70,20 @@ def run_history(options: HistoryOptions) -> int:
     events.sort(key=lambda event: (event.occurred_at, event.reason == END_REASONS[FindingState.REVERTED]))
     selected = []
     for event in events:
-        is_in_period = since <= event.occurred_at and event.occurred_at[: len(until)] <= until
+        is_in_period = period.includes(event.occurred_at)
         if is_in_period and selection.matches(event.stack_id, event.finding_id, event.construct_path):
             selected.append(event)
-    _print_events(session.out, selected, since, until)
+    _print_events(session.out, selected, period)
     return SUCCESS
+
+
+def _select_period(options: HistoryOptions) -> _Period:
+    if not (options.names or options.since or options.until):
+        return _Period(since=(datetime.now(UTC) - _DEFAULT_RANGE).date().isoformat(), until="")
+    period = _Period(options.since, options.until)
+    if not period.includes(period.since):
+        raise UsageError("--since is later than --until.")
+    return period
 
 
 def _add_construct_paths(events: Sequence[FindingEvent]) -> Iterator[FindingEvent]:
@@ -79,7 +96,8 @@ def _add_construct_paths(events: Sequence[FindingEvent]) -> Iterator[FindingEven
             yield event
 
 
-def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], since: str, until: str) -> None:
+def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], period: _Period) -> None:
+    since, until = period
     if out.json:
         out.print_json({"since": since, "until": until, "events": [event.to_dict() for event in events]})
         return
@@ -99,19 +117,20 @@ def _load_events(
     bucket: ReportBucket,
     results: StoredResults,
     stacks: set[StackId],
-    first_day: str,
-    last_day: str,
+    period: _Period,
 ) -> list[FindingEvent]:
     """Load the logged events, and those that are only in the finding histories so far."""
     events_by_object: dict[LogObject, list[FindingEvent]] = {}
-    unlogged = _list_unlogged_stacks(bucket, results, stacks, first_day)
+    unlogged = _list_unlogged_stacks(bucket, results, stacks, period.first_day)
     for pending in map_concurrently(partial(_load_pending, session, bucket), unlogged):
         events_by_object.update(pending)
 
     # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
     objects = []
     for log in (SCAN_LOG, GATE_LOG):
-        objects += [item for item in list_log(bucket, log, first_day, last_day) if item.stack in stacks]
+        objects += [
+            item for item in list_log(bucket, log, period.first_day, period.last_day) if item.stack in stacks
+        ]
     contents = map_concurrently(lambda item: item.load(bucket), objects)
     events_by_object.update(zip(objects, contents, strict=True))
 

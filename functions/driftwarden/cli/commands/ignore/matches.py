@@ -6,7 +6,7 @@ comes from a report, and gives the values. A report is loaded only if the locati
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
@@ -36,26 +36,55 @@ _COLUMNS: Final = ("severity", "account", "region", "stack", "finding", "author"
 _MAX_ROWS: Final = 50
 
 
-def find_matches(
-    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], *, withdraw: bool
-) -> list[StoredFinding]:
-    """Return the open findings that the rules match, or with `withdraw` the ignored ones.
+def print_effect_of_adding(
+    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], target: StoredFinding
+) -> None:
+    """List the open findings that new rules in the rule file of `target` would hide."""
+    found = _find_matches(session, bucket, rules, lambda history: history.open_findings)
+    by_rule_file = group_by(found, locate_rules)
+    _print_matches(session, by_rule_file.pop(locate_rules(target), []), "that this rule would hide")
 
-    This includes the findings of stacks that use another rule file.
-    """
+    for others in by_rule_file.values():
+        first = others[0]
+        if first.finding:
+            example = first.finding.id
+        else:
+            example = first.stack.description
+        session.out.warn(
+            f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the command "
+            f"for {example}."
+        )
+
+
+def print_effect_of_removing(
+    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], target: StoredFinding
+) -> None:
+    """List the findings that these rules in the rule file of `target` hide now."""
+    found = _find_matches(session, bucket, rules, _list_ignored)
+    matches = [item for item in found if locate_rules(item) == locate_rules(target)]
+    _print_matches(session, matches, "that these rules hide")
+
+
+def _list_ignored(history: FindingHistory) -> list[TrackedFinding]:
+    return [item for item in history.suppressed if item.state is FindingState.IGNORED]
+
+
+def _find_matches(
+    session: CommandSession,
+    bucket: ReportBucket,
+    rules: Sequence[IgnoreRule],
+    list_findings: Callable[[FindingHistory], Iterable[TrackedFinding]],
+) -> list[StoredFinding]:
+    """Return the findings that the rules match, also in the stacks that use another rule file."""
 
     def search(stack: StackId) -> list[StoredFinding]:
         history = load_history_or_warn(session, bucket, stack)
         if history.destroyed_at:
             return []
-        if withdraw:
-            candidates = [item for item in history.suppressed if item.state is FindingState.IGNORED]
-        else:
-            candidates = list(history.open_findings)
 
         load_report = cache(partial(load_report_at, bucket, stack))
         matches = []
-        for tracked in candidates:
+        for tracked in list_findings(history):
             if not any(_matches_location(rule, stack, tracked) for rule in rules):
                 continue
             stored = StoredFinding(stack, history, load_report(tracked.timeline.last_seen), tracked)
@@ -108,15 +137,8 @@ def hides_finding(rule: IgnoreRule, stored: StoredFinding) -> bool:
     return False
 
 
-def print_matches(
-    session: CommandSession, found: Sequence[StoredFinding], target: StoredFinding, *, withdraw: bool
-) -> None:
-    """List the matches that use the rule file of `target`, and warn about those that stay open."""
-    by_rule_file = group_by(found, locate_rules)
-    matches = by_rule_file.pop(locate_rules(target), [])
-
+def _print_matches(session: CommandSession, matches: Sequence[StoredFinding], effect: str) -> None:
     levels = format_levels(item.tracked.level for item in matches if item.tracked) or "none"
-    effect = "that these rules hide" if withdraw else "that this rule would hide"
     stacks = len({item.stack for item in matches})
     session.out.print_line(f"Findings {effect}, as of the last scans: {levels}, in {stacks:,} stack(s).")
 
@@ -125,19 +147,6 @@ def print_matches(
     session.out.print_lines(format_table(_COLUMNS, rows[:_MAX_ROWS]))
     if len(rows) > _MAX_ROWS:
         session.out.print_line(f"and {len(rows) - _MAX_ROWS:,} more")
-    if withdraw:
-        return
-
-    for others in by_rule_file.values():
-        first = others[0]
-        if first.finding:
-            example = first.finding.id
-        else:
-            example = first.stack.description
-        session.out.warn(
-            f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the command "
-            f"for {example}."
-        )
 
 
 def _build_row(stored: StoredFinding, tracked: TrackedFinding) -> dict[str, str]:

@@ -9,11 +9,11 @@ from functools import partial
 from driftwarden.cli.commands.ignore import IgnoreOptions
 from driftwarden.cli.commands.ignore.author import ChangedPath, is_written_by, iter_changed_paths
 from driftwarden.cli.commands.ignore.matches import (
-    find_matches,
     hides_finding,
     load_history_or_warn,
     locate_rules,
-    print_matches,
+    print_effect_of_adding,
+    print_effect_of_removing,
 )
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.findings import StoredFinding, find_finding
@@ -70,16 +70,17 @@ def run_ignore(options: IgnoreOptions) -> int:
         if not changed:
             raise UsageError(f"No rule in {control.ignore_rules_uri} hides the finding {finding.id}.")
         new = remove_ignore_rules(old.decode(), changed).encode()
+        print_change(session, old, new)
+        print_effect_of_removing(session, bucket, changed, target)
     else:
         new = _add_rules(old, rules, _format_rules(session, options, bucket, target, finding), control)
         changed = _parse_ignore_rules(new, control)[len(rules) :]
         if not changed:
             session.out.print_line(f"{control.ignore_rules_uri} already has this rule.")
             return SUCCESS
+        print_change(session, old, new)
+        print_effect_of_adding(session, bucket, changed, target)
 
-    print_change(session, old, new)
-    matches = find_matches(session, bucket, changed, withdraw=options.withdraw)
-    print_matches(session, matches, target, withdraw=options.withdraw)
     if not session.confirm(f"Change {control.ignore_rules_uri}?", assume_yes=options.yes):
         return FAILED
     save_rule_file(session, control, new, stored)
