@@ -13,7 +13,7 @@ from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.values import ValueComparator
-from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 
 
 @trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)
@@ -28,7 +28,28 @@ def is_unset(comparator: ValueComparator, prop: PropertyContext, value: Any) -> 
     return (value == "" and not prop.is_free_form) or comparator.has_no_user_tags(prop, value)
 
 
-def is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+def is_omitted(prop: PropertyContext, actual: Any) -> bool:
+    """Return whether AWS gave no value. An empty structure or an empty unreadable property counts as none."""
+    is_placeholder = is_empty(actual) and bool(prop.shape.properties or prop.never_read_back)
+    return actual is ABSENT or is_placeholder
+
+
+def is_confirmed_absent(record: ResourceState, prop: PropertyContext, actual: Any) -> bool:
+    """Return whether a value was removed, although its expected content (a secret, say) is UNKNOWN."""
+    # An unknown template value may be `AWS::NoValue` or empty, so its absence proves nothing.
+    is_unknown = any(value.path == prop.path for value in record.unknown_values)
+    is_missing = actual is ABSENT or actual is None
+    return is_missing and not prop.never_read_back and not is_unknown
+
+
+def may_be_missing(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+    """Return whether it is no drift that AWS did not return an expected value."""
+    if _is_equivalent_to_absent(comparator, prop, expected):
+        return True
+    return _is_required_scalar(comparator, prop, expected)
+
+
+def _is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` matches a property that AWS did not return."""
     if is_unset(comparator, prop, expected):
         return True
@@ -81,7 +102,7 @@ def _is_reset_value(prop: PropertyContext, expected: Any) -> bool:
 @trace_rule(
     "A required field cannot have been removed, so AWS omitted it from the response.", Verdict.NOT_CHECKED
 )
-def is_required_scalar(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
+def _is_required_scalar(comparator: ValueComparator, prop: PropertyContext, expected: Any) -> bool:
     """Return whether the recorded value `expected` is a scalar that the schema requires."""
     is_scalar = not isinstance(expected, Mapping | list)
     return (
@@ -100,6 +121,6 @@ def _has_only_defaults(
         if isinstance(value, SecretText) or value is UNKNOWN:
             return False
         switched_off = value is False and key.endswith("Enabled")
-        if not switched_off and not is_equivalent_to_absent(comparator, child, value):
+        if not switched_off and not _is_equivalent_to_absent(comparator, child, value):
             return False
     return True

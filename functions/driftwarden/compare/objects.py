@@ -29,17 +29,7 @@ def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mappi
     return value
 
 
-def normalize_expected_fields(
-    prop: PropertyContext, expected: Properties, actual: Properties, *, baseline_read_from_aws: bool
-) -> Properties:
-    """Return the expected fields under the names that the flattened live object `actual` uses."""
-    flattened = flatten_api_fields(prop, expected)
-    if baseline_read_from_aws:
-        return flattened
-    return _replace_deprecated_fields(prop, flattened, actual)
-
-
-def _replace_deprecated_fields(prop: PropertyContext, expected: Properties, actual: Properties) -> Properties:
+def replace_deprecated_fields(prop: PropertyContext, expected: Properties, actual: Properties) -> Properties:
     """Replace deprecated template fields with the fields that the service returns instead.
 
     For example, `{Transition: x}` in a lifecycle rule becomes `{Transitions: [x]}`. A field stays if AWS
@@ -95,36 +85,41 @@ def are_both_disabled(prop: PropertyContext, expected: Mapping[str, Any], actual
     )
 
 
-def diff_tags_or_policies(
+def diff_tag_maps(
     comparator: ValueComparator, prop: PropertyContext, expected: Properties, actual: Properties
-) -> Iterator[Difference] | None:
-    """Return the differing entries of two tag maps or two policies. Return None for other objects."""
-    sides = (expected, actual)
-    if comparator.are_tags(prop, expected, actual):
-        tags = comparator.get_user_tags(prop, {**expected, **actual}) or ()
-        return _diff_entries(prop, tags, sides, canonical=sides)
-
-    policies = comparator.normalize_policies(expected, actual)
-    if policies is None:
-        return None
-    expected_policy, live_policy = policies
-    return _diff_entries(prop, expected_policy | live_policy, sides, canonical=policies)
-
-
-def _diff_entries(
-    prop: PropertyContext, keys: Iterable[str], sides: Iterable[Properties], canonical: Iterable[Properties]
 ) -> Iterator[Difference]:
-    """Yield the entries whose canonical forms differ, with their original values from `sides`.
+    """Yield a difference for each user-defined tag that was added, changed or removed."""
+    keys = comparator.get_user_tags(prop, {**expected, **actual}) or ()
+    for key in _iter_differing_keys(prop, keys, expected, actual):
+        yield _build_difference(prop, key, expected, actual)
 
-    `sides` and `canonical` are both pairs of (expected, live).
-    """
+
+def diff_policies(
+    comparator: ValueComparator, prop: PropertyContext, expected: Properties, actual: Properties
+) -> Iterator[Difference]:
+    """Yield the fields of an IAM policy that differ in meaning, with their original values."""
+    expected_policy, live_policy = comparator.normalize_policies(expected, actual)
+    for key in _iter_differing_keys(prop, expected_policy | live_policy, expected_policy, live_policy):
+        yield _build_difference(prop, key, expected, actual)
+
+
+def _iter_differing_keys(
+    prop: PropertyContext, keys: Iterable[str], expected: Properties, actual: Properties
+) -> Iterator[str]:
+    """Yield the keys whose values differ, and record the others for the `explain` command."""
     for key in keys:
-        path = (*prop.path, key)
-        canonical_pair = [side.get(key, ABSENT) for side in canonical]
-        if is_canonically_equal(*canonical_pair):
+        values = [expected.get(key, ABSENT), actual.get(key, ABSENT)]
+        if is_canonically_equal(*values):
             record_decision(
-                path, canonical_pair, Verdict.EXPLAINED, "The canonical forms of both values are equal."
+                (*prop.path, key), values, Verdict.EXPLAINED, "The canonical forms of both values are equal."
             )
         else:
-            expected, live = (side.get(key, ABSENT) for side in sides)
-            yield Difference(path=path, expected=expected, live=live)
+            yield key
+
+
+def _build_difference(
+    prop: PropertyContext, key: str, expected: Properties, actual: Properties
+) -> Difference:
+    return Difference(
+        path=(*prop.path, key), expected=expected.get(key, ABSENT), live=actual.get(key, ABSENT)
+    )

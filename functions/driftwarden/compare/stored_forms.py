@@ -5,21 +5,31 @@ For example, a template gives a database the identifier `Orders`, and RDS stores
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
+from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.canonical.unordered import find_unmatched
+from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.template import TemplateView
+from driftwarden.compare.values import ValueComparator
 from driftwarden.core.model import ABSENT, Properties
 
 
-def is_physical_name(prop: PropertyContext, expected: str, actual: str, physical_id: str, stack: str) -> bool:
+@trace_rule("The name is the recorded physical name, or the declared name with the stack's prefix.")
+def is_physical_name(comparator: ValueComparator, prop: PropertyContext, expected: Any, actual: Any) -> bool:
     """Return whether a live name is one that the deploy gave the resource.
 
     Two of these must hold: the property is create-only, the name is a part of the physical id, and the name
     is the declared one after `<stack>-`.
     """
+    if comparator.baseline_read_from_aws or not (isinstance(expected, str) and isinstance(actual, str)):
+        return False
+
+    physical_id = comparator.record.physical_id
+    stack = comparator.context.stack
     id_parts = {
         physical_id,
         *physical_id.split("|"),
@@ -33,27 +43,41 @@ def is_physical_name(prop: PropertyContext, expected: str, actual: str, physical
     return prop.create_only or actual in id_parts
 
 
-def matches_normalized(
+@trace_rule("AWS upgraded the version within the range that the template declares.")
+def is_within_declared_version(
+    comparator: ValueComparator, template: TemplateView, prop: PropertyContext, actual: Any
+) -> bool:
+    """Match an upgrade such as from 8.0.35 in the baseline to 8.0.36, if the template declares 8.0."""
+    if not (comparator.baseline_read_from_aws and prop.allows_version_prefix):
+        return False
+    declared = template.get_value(prop)
+    return isinstance(declared, str) and isinstance(actual, str) and is_version_prefix(declared, actual)
+
+
+@trace_rule("The live value is the service's normalized form of the declared value.")
+def is_normalized_by_service(
+    comparator: ValueComparator,
     prop: PropertyContext,
-    normalize: Callable[[Properties], Any],
     parent: Properties,
     actual: Any,
     *,
-    baseline_read_from_aws: bool,
+    baseline: Properties,
 ) -> bool:
-    """Return whether a live value is what `Prop.normalize` computes from the expected object `parent`.
-
-    A missing value matches if the result is the default, unless the expected value was read from AWS,
-    which shows that AWS returns it.
-    """
+    """Return whether the spec, or else the schema, derives the live value from the expected `parent`."""
+    normalize = prop.spec.normalize
+    is_template = not comparator.baseline_read_from_aws
+    if normalize is None:
+        # A value that was read from AWS has already been transformed.
+        return is_template and _matches_schema_transform(prop, parent, baseline, actual)
     if actual is ABSENT:
-        return not baseline_read_from_aws and prop.is_default(normalize(parent))
+        # AWS may omit a default, but not one that it returned before.
+        return is_template and prop.is_default(normalize(parent))
     if type(actual) is str:
         actual = actual.strip()
     return bool(normalize(parent) == actual)
 
 
-def matches_schema_transform(
+def _matches_schema_transform(
     prop: PropertyContext, parent: Properties, baseline: Properties, actual: Any
 ) -> bool:
     """Return whether a live value is the result of a `propertyTransform` of the registry schema."""

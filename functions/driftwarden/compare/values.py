@@ -17,7 +17,7 @@ from driftwarden.compare import name_rules
 from driftwarden.compare.blocks import is_disabled, is_empty
 from driftwarden.compare.canonical import scalars, text
 from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.canonical.policy import is_policy, normalize_policy
+from driftwarden.compare.canonical.policy import normalize_policy
 from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.documents import parse_documents
@@ -167,14 +167,12 @@ class ValueComparator:
             return tags
         return {key: tag for key, tag in tags.items() if not is_aws_managed_tag(key, self.record)}
 
-    def normalize_policies(self, expected: Any, actual: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
-        """Return both values in canonical form, or None unless both are IAM policies.
+    def normalize_policies(self, expected: Any, actual: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Return two IAM policies in canonical form.
 
         If they still differ, they are normalized again to allow for what services rewrite: principals, API
         ARNs, an omitted `Resource`, and generated statement ids.
         """
-        if not (is_policy(expected) and is_policy(actual)):
-            return None
         normalized = normalize_policy(expected), normalize_policy(actual)
         if is_canonically_equal(*normalized):
             return normalized
