@@ -167,21 +167,6 @@ class PropertyContext:
         )
 
     @cached_property
-    def is_filter_values(self) -> bool:
-        """Whether this is the `Values` list of a filter."""
-        return self.name == "Values" and any(name_rules.FILTER.search(step) for step in self.schema_path[:-1])
-
-    @property
-    def is_filter_map_entry(self) -> bool:
-        """Whether this is a value in a filter or tag map, such as `CostFilters`."""
-        if self.has_exact_types or len(self.path) <= 1:
-            return False
-        if not self.is_free_form and name_rules.POSSIBLY_ORDERED_LIST.search(self.name):
-            return False
-        parent_name = str(self.path[-2])
-        return bool(name_rules.FILTER.search(parent_name)) or is_tag_property(parent_name)
-
-    @cached_property
     def is_resource_tags(self) -> bool:
         """Whether these are tags on the resource, rather than a selector such as `TargetTags`."""
         if self.path == (self.rules.schema.tag_property,):

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare import name_rules
-from driftwarden.compare.lists import ID_LIST_FORMATS
+from driftwarden.compare.list_order import ID_LIST_FORMATS
 from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
