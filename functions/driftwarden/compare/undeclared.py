@@ -17,10 +17,13 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ import ResourceDiffer
 from driftwarden.compare.explain import Verdict, record_decision, trace_elements
-from driftwarden.compare.rules import WILDCARD, PropertyContext
+from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings.owned import has_policy_resource
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.user_values import has_extra_security_groups, is_external, looks_user_configured
+from driftwarden.compare.user_values import (
+    is_public_or_cross_account,
+    looks_user_added,
+)
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -34,8 +37,8 @@ _OPTION_LISTS: Final = (ComparisonKind.AT_LEAST, ComparisonKind.ATTRIBUTES)
 def find_undeclared(differ: ResourceDiffer, live: Mapping[str, Any]) -> Iterator[Difference]:
     """Yield a change for each user-added live value that the baseline does not contain.
 
-    A value is user-added if AWS never sets that property, or if it differs from a declared default. Captured
-    properties are skipped, because additions inside them are already reported as drift.
+    A value is user-added if AWS never sets that property, or if it differs from a known default. A baseline
+    that was read from AWS is not searched, because additions inside it are already reported as drift.
     """
     finder = UndeclaredFinder(differ, live)
     declared = differ.record.properties
@@ -72,41 +75,32 @@ class UndeclaredFinder:
     live: Mapping[str, Any]
 
     def find_at(self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any) -> Iterator[Difference]:
-        """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it.
-
-        Empty and AWS-managed values are skipped, as are former or inherited defaults. The default then
-        decides:
-        - UNKNOWN (AWS chooses a value): only a value that is public or names another account is reported.
-        - ABSENT (no default is known): heuristics decide.
-        - Any other: a value that differs from it is reported.
-
-        An object that is not reported whole is searched field by field, unless AWS chooses it.
-        """
-        if (
-            is_deeply_empty(actual)
-            or actual in prop.spec.unconfigured_values
-            or prop.is_default(actual, parent)
-        ):
-            record_decision(prop.path, actual, Verdict.DEFAULT, _UNSET_RULE, "compare/undeclared.py")
+        """Yield the user-added parts of an undeclared value. `parent` is the live object that contains it."""
+        _record_if_unset(prop, parent, actual)
         if is_deeply_empty(actual) or self.differ.is_aws_managed(prop, ABSENT):
             return
-        if prop.spec.may_start_as(actual, self.differ.record.properties):
+        is_former_or_inherited_default = prop.spec.may_start_as(actual, self.differ.record.properties)
+        if is_former_or_inherited_default:
             return
+
         default = self._find_default(prop, parent, actual)
-        if default is UNKNOWN:
-            added = is_external(actual, self.differ.record, self.differ.context.account_id)
-        elif default is ABSENT:
-            added = self._is_user_added(prop, actual)
-        elif prop.spec.kind in _OPTION_LISTS:
-            added = self.has_changed_option(prop, list_or_empty(actual))
-        else:
-            added = not self.differ.is_default(prop, default, actual)
-        if added:
+        if self._is_set_by_user(prop, default, actual):
             yield from diff_undeclared(self.differ.template_differ, prop, ABSENT, actual)
         elif isinstance(actual, Mapping) and default is not UNKNOWN:
+            # AWS filled in the object, but a user may have set one of its fields.
             if default is ABSENT:
                 default = {}
             yield from self.find_inside(prop, default, actual)
+
+    def _is_set_by_user(self, prop: PropertyContext, default: Any, actual: Any) -> bool:
+        """Compare a value with its default: UNKNOWN if AWS chooses one, and ABSENT if none is known."""
+        if default is UNKNOWN:
+            return is_public_or_cross_account(actual, self.differ.record, self.differ.context.account_id)
+        if default is ABSENT:
+            return looks_user_added(self.differ, prop, actual)
+        if prop.spec.kind in _OPTION_LISTS:
+            return self.has_changed_option(prop, list_or_empty(actual))
+        return not self.differ.is_default(prop, default, actual)
 
     def find_inside(self, prop: PropertyContext, expected: Any, actual: Any) -> Iterator[Difference]:
         """Yield the user-added fields, map entries and list elements of a declared value."""
@@ -137,63 +131,13 @@ class UndeclaredFinder:
                     yield Difference(path=child.path, live=value)
 
     def _find_default(self, prop: PropertyContext, parent: Mapping[str, Any], actual: Any) -> Any:
-        """Return the declared default, or that of the schema if it explains the live value, or ABSENT."""
+        """Return the spec's default, or that of the schema if it explains the live value, or ABSENT."""
         default = prop.get_initial_value(parent, self.live)
         if prop.spec.has_default or default is ABSENT:
             return default
         if prop.has_applicable_default and self.differ.is_default(prop, default, actual):
             return default
         return ABSENT
-
-    def _is_user_added(self, prop: PropertyContext, actual: Any) -> bool:
-        """Return whether a user must have set a value whose default is not known."""
-        if self.differ.values.get_user_tags(prop, actual) or prop.spec.never_defaulted:
-            return True
-        # A create-only value cannot have been edited since the deploy.
-        if prop.create_only and WILDCARD not in prop.schema_path and not prop.spec.has_default:
-            return False
-        policy = try_parse_json(actual)
-        if is_policy(policy):
-            return bool(policy["Statement"])
-        return (
-            is_external(actual, self.differ.record, self.differ.context.account_id)
-            or has_extra_security_groups(prop, actual, self.differ.record)
-            or self._is_new_reference(prop, actual)
-            or self._is_configured(prop, actual)
-        )
-
-    def _is_new_reference(self, prop: PropertyContext, actual: Any) -> bool:
-        """Match a KMS key or description that Cloud Control would have captured had it been set."""
-        is_complete = self.differ.baseline_read_from_aws and self.differ.record.provisioned_by == "cc-api"
-        if not (is_complete and isinstance(actual, str)) or name_rules.AWS_MANAGED_KEY.search(actual):
-            return False
-        return prop.name == "Description" or ":kms:" in actual or actual.startswith("alias/")
-
-    def _is_configured(self, prop: PropertyContext, actual: Any) -> bool:
-        """Return whether the value differs from what AWS reports for an unconfigured property.
-
-        Objects are checked field by field instead. AWS always fills in placement, such as subnets.
-        """
-        is_object = isinstance(actual, Mapping) and bool(prop.shape.properties)
-        if is_object or WILDCARD in prop.schema_path or name_rules.PLACEMENT.search(prop.name):
-            return False
-        is_api_only = (
-            prop.is_free_form
-            and prop.rules.schema.root.properties
-            and prop.schema_path not in prop.rules.owned_by
-        )
-        if is_api_only or (isinstance(actual, str) and name_rules.AWS_MANAGED_KEY.search(actual)):
-            return False
-        unconfigured_values = prop.spec.unconfigured_values
-        if not unconfigured_values or actual is False:
-            return looks_user_configured(prop, actual, self.differ.record)
-        for value in unconfigured_values:
-            unconfigured = value
-            if is_deeply_empty(value):
-                unconfigured = ABSENT
-            if self.differ.matches_template(prop, unconfigured, actual):
-                return False
-        return True
 
     def _has_additions(self, prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:
         """Check for user-added fields in declared elements, and for extra elements that are not drift."""
@@ -233,6 +177,12 @@ class UndeclaredFinder:
                 if not is_default(prop.element, initial, element):
                     return True
         return False
+
+
+def _record_if_unset(prop: PropertyContext, parent: Mapping[str, Any], actual: Any) -> None:
+    """Record an empty or default value for the `explain` command."""
+    if is_deeply_empty(actual) or actual in prop.spec.unconfigured_values or prop.is_default(actual, parent):
+        record_decision(prop.path, actual, Verdict.DEFAULT, _UNSET_RULE, "compare/undeclared.py")
 
 
 def is_renamed_field(prop: PropertyContext, expected: Mapping[str, Any], key: str) -> bool:

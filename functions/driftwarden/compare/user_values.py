@@ -7,16 +7,70 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare import name_rules
-from driftwarden.compare.blocks import is_disabled
+from driftwarden.compare.blocks import is_deeply_empty, is_disabled
 from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import get_statements, is_policy
-from driftwarden.compare.rules import PropertyContext
-from driftwarden.core.model import ResourceState
+from driftwarden.compare.differ import ResourceDiffer
+from driftwarden.compare.rules import WILDCARD, PropertyContext
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 
 
-def looks_user_configured(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
+def looks_user_added(differ: ResourceDiffer, prop: PropertyContext, actual: Any) -> bool:
+    """Return whether a user must have set a value whose default is not known."""
+    if differ.values.get_user_tags(prop, actual) or prop.spec.never_defaulted:
+        return True
+    # A create-only value cannot have been edited since the deploy.
+    if prop.create_only and WILDCARD not in prop.schema_path and not prop.spec.has_default:
+        return False
+    policy = try_parse_json(actual)
+    if is_policy(policy):
+        return bool(policy["Statement"])
+    return (
+        is_public_or_cross_account(actual, differ.record, differ.context.account_id)
+        or _has_extra_security_groups(prop, actual, differ.record)
+        or _is_new_key_or_description(differ, prop, actual)
+        or _differs_from_unconfigured(differ, prop, actual)
+    )
+
+
+def _is_new_key_or_description(differ: ResourceDiffer, prop: PropertyContext, actual: Any) -> bool:
+    """Match a KMS key or description that Cloud Control would have captured had it been set."""
+    is_complete = differ.baseline_read_from_aws and differ.record.provisioned_by == "cc-api"
+    if not (is_complete and isinstance(actual, str)) or name_rules.AWS_MANAGED_KEY.search(actual):
+        return False
+    return prop.name == "Description" or ":kms:" in actual or actual.startswith("alias/")
+
+
+def _differs_from_unconfigured(differ: ResourceDiffer, prop: PropertyContext, actual: Any) -> bool:
+    """Return whether the value differs from what AWS reports for an unconfigured property.
+
+    Objects are checked field by field instead. AWS always fills in placement, such as subnets.
+    """
+    is_object = isinstance(actual, Mapping) and bool(prop.shape.properties)
+    if is_object or WILDCARD in prop.schema_path or name_rules.PLACEMENT.search(prop.name):
+        return False
+    is_api_only = (
+        prop.is_free_form
+        and prop.rules.schema.root.properties
+        and prop.schema_path not in prop.rules.owned_by
+    )
+    if is_api_only or (isinstance(actual, str) and name_rules.AWS_MANAGED_KEY.search(actual)):
+        return False
+    unconfigured_values = prop.spec.unconfigured_values
+    if not unconfigured_values or actual is False:
+        return _is_unlike_a_default(prop, actual, differ.record)
+    for value in unconfigured_values:
+        unconfigured = value
+        if is_deeply_empty(value):
+            unconfigured = ABSENT
+        if differ.matches_template(prop, unconfigured, actual):
+            return False
+    return True
+
+
+def _is_unlike_a_default(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
     """Return whether an undeclared value is of a kind that services do not set by default.
 
     These are collections of names or documents, ARNs of customer resources, enabled opt-in flags, and a
@@ -36,14 +90,14 @@ def looks_user_configured(prop: PropertyContext, actual: Any, record: ResourceSt
     return actual is True and name_rules.OPT_IN_FLAG.search(prop.name) is not None
 
 
-def has_extra_security_groups(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
+def _has_extra_security_groups(prop: PropertyContext, actual: Any, record: ResourceState) -> bool:
     """Return whether an undeclared security group list contains more than the VPC's default group."""
     if not (name_rules.SECURITY_GROUPS.search(prop.name) and isinstance(actual, list) and len(actual) > 1):
         return False
     return not any(map(name_rules.SECURITY_GROUP_SOURCE.search, record.properties))
 
 
-def is_external(actual: Any, record: ResourceState, account_id: str | None) -> bool:
+def is_public_or_cross_account(actual: Any, record: ResourceState, account_id: str | None) -> bool:
     """Return whether a value is another account's KMS or IAM ARN, or a public or cross-account policy."""
     document = try_parse_json(actual)
     if is_policy(document):
