@@ -29,7 +29,8 @@ from driftwarden.compare.policy_owners import (
     list_stacks_with_same_policy,
     may_attach_policy,
 )
-from driftwarden.compare.siblings.other_stacks import list_shared_properties
+from driftwarden.compare.siblings.possible_owners import check_additions, check_value, find_undeployed_owners
+from driftwarden.compare.siblings.shared_property import list_shared_properties
 from driftwarden.core.answer import combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
@@ -63,8 +64,8 @@ def apply_ownership(
     undeclared = [change for change in undeclared if not list_stacks_with_same_policy(differ, change.live)]
     return replace(
         result,
-        changes=tuple(_set_is_foreign(differ, change, own_live, undeclared=False) for change in changes),
-        undeclared=tuple(_set_is_foreign(differ, change, own_live, undeclared=True) for change in undeclared),
+        changes=tuple(_flag_possible_owner(differ, change, own_live) for change in changes),
+        undeclared=tuple(_flag_undeclared(differ, change, own_live) for change in undeclared),
     )
 
 
@@ -93,7 +94,7 @@ def add_element_owner(differ: ResourceDiffer, difference: Difference) -> Differe
                 if not answer.is_yes:
                     difference = replace(difference, owner_stack=_format_stacks(owners), is_foreign=answer)
             elif difference.is_foreign.is_unknown and shared.prop.path == difference.path[:-1]:
-                difference = replace(difference, is_foreign=shared.check_value([difference.live]))
+                difference = replace(difference, is_foreign=check_value(shared, [difference.live]))
 
     if difference.owner_stack or difference.is_foreign.is_unknown:
         return replace(difference, hides_values=has_secret_declaration(differ, difference))
@@ -106,30 +107,30 @@ def has_secret_declaration(differ: ResourceDiffer, difference: Difference) -> bo
     for shared in list_shared_properties(differ, [difference.path]):
         owners += shared.find_policy_resources(difference.live).values()
         if difference.is_foreign.is_unknown:
-            owners += shared.find_undeployed_owners(difference.live)
+            owners += find_undeployed_owners(shared, difference.live)
     return any(has_masked(owner.properties) for owner in owners)
 
 
-def _set_is_foreign(
-    differ: ResourceDiffer, change: Difference, live: Properties, *, undeclared: bool
-) -> Difference:
-    """Return a remaining difference with the answer to whether another stack may still declare it.
-
-    The three branches are the three kinds of value: a resource policy, an account-wide setting, and a shared
-    list.
-    """
-    context = differ.context
-    if undeclared and is_policy(try_parse_json(change.live)):
-        if owners := list_foreign_policy_resources(differ, change.live):
-            answer = combine_any(check_policy(other, change.live, context) for other in owners)
-            return replace(change, is_foreign=answer, owner_stack=_format_stacks(o.stack for o in owners))
-        answer = check_candidates(context, list_policy_types(differ), partial(may_attach_policy, differ))
-    elif is_account_wide(differ):
+def _flag_possible_owner(differ: ResourceDiffer, change: Difference, live: Properties) -> Difference:
+    """Set `is_foreign` to whether another stack may declare an account-wide setting or a list element."""
+    if is_account_wide(differ):
         may_declare = partial(may_declare_setting, differ, str(change.path[0]), live)
-        answer = check_candidates(context, [differ.record.resource_type], may_declare)
+        answer = check_candidates(differ.context, [differ.record.resource_type], may_declare)
     else:
         shared = list_shared_properties(differ, [change.path])
-        answer = combine_any(item.check_additions(differ.baseline, live) for item in shared)
+        answer = combine_any(check_additions(item, differ.baseline, live) for item in shared)
+    return replace(change, is_foreign=answer)
+
+
+def _flag_undeclared(differ: ResourceDiffer, change: Difference, live: Properties) -> Difference:
+    """Set `is_foreign` for an undeclared value, which can also be a policy that another stack attached."""
+    if not is_policy(try_parse_json(change.live)):
+        return _flag_possible_owner(differ, change, live)
+
+    if owners := list_foreign_policy_resources(differ, change.live):
+        answer = combine_any(check_policy(owner, change.live, differ.context) for owner in owners)
+        return replace(change, is_foreign=answer, owner_stack=_format_stacks(owner.stack for owner in owners))
+    answer = check_candidates(differ.context, list_policy_types(differ), partial(may_attach_policy, differ))
     return replace(change, is_foreign=answer)
 
 

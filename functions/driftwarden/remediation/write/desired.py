@@ -14,7 +14,8 @@ from typing import Any
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.controllers import apply_controllers
 from driftwarden.compare.elements import replace_element
-from driftwarden.compare.siblings.other_stacks import list_shared_properties
+from driftwarden.compare.siblings.preserve import preserve_foreign_values
+from driftwarden.compare.siblings.shared_property import list_shared_properties
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
@@ -84,7 +85,7 @@ def build_desired(
             desired.values[key] = value
 
     for shared in list_shared_properties(merger.differ, paths):
-        desired.values = dict(shared.preserve(desired.values, live))
+        desired.values = dict(preserve_foreign_values(shared, desired.values, live))
     desired.drifted = frozenset(
         key for key in keys if desired.values.get(key, ABSENT) != live.get(key, ABSENT)
     )
