@@ -1,20 +1,14 @@
 """Match live children against the resources that declare them.
 
 A child is attached to a parent resource, as a subscription is to a topic. Its owner is the resource that
-declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subscribe`.
-
-A `declaration` (`DeclaredBy`) describes one type of owner. Its `parent` is the property that names the
-parent, such as `TopicArn`. Its `keys` identify the children that an owner declares, and `child_key` is the
-live field to match them with. A value is *hidden* if it is secret or unresolved.
-
-If `declaration.parent` is empty, every resource of that type is a possible owner. If `collection.identity`
-is empty, the child has no identifying fields, as with the only policy of a bucket.
+declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subscribe`. An owner must name the
+parent, for example in `TopicArn`, and have the key that identifies the child.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -23,7 +17,6 @@ from driftwarden.compare.child_contents import request_creates_child
 from driftwarden.compare.child_definitions import MASK, matches_definition
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
@@ -51,10 +44,10 @@ class ChildMatcher:
     def __init__(
         self, collection: ChildCollection, parent: ResourceState, resources: SiblingLookup, region: str
     ) -> None:
-        self._collection = collection
-        self._resources = resources
+        self.collection = collection
+        self.resources = resources
         self._region = region
-        self._parent_names = list_parent_names(parent)
+        self.parent_names = list_parent_names(parent)
         self._is_global = parent.resource_type.startswith(_GLOBALLY_NAMED)
 
     def find_declarations(self, children: Sequence[Child]) -> list[ResourceState | None]:
@@ -66,130 +59,74 @@ class ChildMatcher:
             One entry per child, in order: the declaring resource, or None.
         """
         owners: list[ResourceState | None] = [None] * len(children)
-        for declaration in self._collection.declared_by:
-            if creates := declaration.creates:
-                for record in self._find_possible_owners(declaration):
+        for owner_type in self.collection.declared_by:
+            if creates := owner_type.creates:
+                for record in self._find_possible_owners(owner_type):
                     _fill_owners_where(record, partial(creates, record), children, owners)
             else:
-                self._fill_owners_by_key(declaration, children, owners)
+                self._fill_owners_by_key(owner_type, children, owners)
 
-        for call in find_sdk_calls(self._resources, self._collection.created_by):
+        for call in find_sdk_calls(self.resources, self.collection.created_by):
             is_in_scope = call.region in ("", self._region) or self._is_global
-            if is_in_scope and self._mentions(call.request, self._parent_names):
+            if is_in_scope and self.mentions(call.request, self.parent_names):
                 is_created = partial(
-                    request_creates_child, call.request, self._collection, names=self._parent_names
+                    request_creates_child, call.request, self.collection, names=self.parent_names
                 )
                 _fill_owners_where(call.record, is_created, children, owners)
         return owners
 
     def _fill_owners_by_key(
-        self, declaration: DeclaredBy, children: Sequence[Child], owners: list[ResourceState | None]
+        self, owner_type: DeclaredBy, children: Sequence[Child], owners: list[ResourceState | None]
     ) -> None:
         """Fill the empty entries of `owners` with the resources that declare those children's keys."""
         by_key: dict[str, ResourceState] = {}
-        for record in self._find_possible_owners(declaration):
-            if self._collection.identity:
-                for key in _list_keys(declaration, record):
+        for record in self._find_possible_owners(owner_type):
+            if self.collection.identity:
+                for key in list_declared_keys(owner_type, record):
                     by_key[key] = record
             else:
                 by_key[_ONLY_CHILD_KEY] = record
         if not by_key:
             return
 
-        keys = [self._collection.identify(child, declaration.child_key) for child in children]
+        keys = [self.collection.identify(child, owner_type.child_key) for child in children]
         for index, key in enumerate(keys):
             if owners[index] is None:
                 owners[index] = by_key.get(key)
-        if declaration.parent:
+        if owner_type.parent:
             _fill_owners_by_masked_key(by_key, keys, owners)
 
     def find_missing(self, children: Sequence[Child]) -> list[ResourceState]:
         """Return the resources that declare a child that is not listed."""
         owners = list(filter(None, self.find_declarations(children)))
         missing = []
-        for declaration in self._collection.declared_by:
-            for record in self._find_possible_owners(declaration):
-                if record in owners or not any(_list_keys(declaration, record)):
+        for owner_type in self.collection.declared_by:
+            for record in self._find_possible_owners(owner_type):
+                if record in owners or not any(list_declared_keys(owner_type, record)):
                     continue
-                if declaration.parent or self._mentions(record.properties, self._parent_names):
+                if owner_type.parent or self.mentions(record.properties, self.parent_names):
                     missing.append(record)
         return missing
 
-    def find_uncertain(self, children: Sequence[Child]) -> list[bool]:
-        """Return for each child whether a resource with an unknown target or key may declare it.
+    def _find_possible_owners(self, owner_type: DeclaredBy) -> list[ResourceState]:
+        records = self.resources.find_by_type(owner_type.resource_type)
+        return [record for record in records if self.targets_parent(owner_type, record)]
 
-        The target is the parent that the resource names. For example, a subscription with a secret
-        `TopicArn` may belong to this topic, so the live child with its key is uncertain.
-        """
-        uncertain = {*self._iter_uncertain_by_key(children), *self._iter_uncertain_by_sdk_call(children)}
-        return [index in uncertain for index in range(len(children))]
-
-    def _iter_uncertain_by_key(self, children: Sequence[Child]) -> Iterator[int]:
-        """Yield the positions of the children that an ordinary resource may declare."""
-        collection = self._collection
-        for declaration in collection.declared_by:
-            keys = self._list_uncertain_keys(declaration)
-            if not keys:
-                continue
-            matches_any = any(not collection.identity or has_unknown(key) for key in keys)
-            for index, child in enumerate(children):
-                names = {collection.identify(child, declaration.child_key)}
-                if declaration.child_key == "Arn":
-                    # An owner whose id was not translated to an ARN may have the child's name as its key.
-                    names.add(collection.identify(child))
-                if matches_any or not keys.isdisjoint(names):
-                    yield index
-
-    def _iter_uncertain_by_sdk_call(self, children: Sequence[Child]) -> Iterator[int]:
-        """Yield the positions of the children that an SDK call with an unknown parameter may create."""
-        for call in find_sdk_calls(self._resources, self._collection.created_by):
-            if has_unknown(call.request):
-                is_target = self._mentions(call.request, self._parent_names)
-                for index, child in enumerate(children):
-                    if is_target or request_creates_child(
-                        call.request, self._collection, child, self._parent_names
-                    ):
-                        yield index
-
-    def _list_uncertain_keys(self, declaration: DeclaredBy) -> set[str]:
-        """Return the keys of the children that may be declared. An unknown key stands for any child."""
-        keys: set[str] = set()
-        for record in self._resources.find_by_type(declaration.resource_type):
-            is_target_hidden = False
-            if declaration.parent:
-                is_target_hidden = is_hidden(get_path(record.properties, declaration.parent))
-            if not (is_target_hidden or self._targets_parent(declaration, record)):
-                continue
-
-            declared = list(_list_keys(declaration, record))
-            keys.update(key for key in declared if is_target_hidden or has_unknown(key))
-            if record.id_error and declaration.child_key == "Arn":
-                # The id was not translated, so it can be the child's name instead of its ARN.
-                keys.update(declared)
-            is_id_masked = record.physical_id == "***"
-            if is_id_masked or (record.id_error and is_hidden(declared)):
-                # Nothing tells which child this resource declares, so it may be any of them.
-                keys.add(format_unknown(record.logical_id))
-        return keys
-
-    def _find_possible_owners(self, declaration: DeclaredBy) -> list[ResourceState]:
-        records = self._resources.find_by_type(declaration.resource_type)
-        return [record for record in records if self._targets_parent(declaration, record)]
-
-    def _targets_parent(self, declaration: DeclaredBy, record: ResourceState) -> bool:
-        if not declaration.parent:
+    def targets_parent(self, owner_type: DeclaredBy, record: ResourceState) -> bool:
+        """Return whether a resource names the parent. True if its type has no property for the parent."""
+        if not owner_type.parent:
             return True
-        names = self._parent_names
-        references = list(iter_strings(get_path(record.properties, declaration.parent)))
-        if declaration.ignore_case:
+        names = self.parent_names
+        references = list(iter_strings(get_path(record.properties, owner_type.parent)))
+        if owner_type.ignore_case:
             references = [text.lower() for text in references]
             names = names | set(map(str.lower, names))
         # The parent's name is missing or secret, so look for it in the owner's composite id.
         if not references or any("{{resolve:" in reference for reference in references):
             references += re.split(r"[|,]", record.physical_id)
-        return self._mentions(references, names)
+        return self.mentions(references, names)
 
-    def _mentions(self, value: Any, names: set[str]) -> bool:
+    def mentions(self, value: Any, names: set[str]) -> bool:
         """Return whether a value refers to one of the names. An ARN of another region does not count."""
         for text in iter_strings(value):
             arn = _REGIONAL_ARN.match(text)
@@ -227,7 +164,7 @@ def _fill_owners_by_masked_key(
 
 
 def list_parent_names(parent: ResourceState) -> set[str]:
-    """Return the names by which a declaration can refer to `parent`."""
+    """Return the names by which an owner can refer to `parent`."""
     name = parse_resource_name(parent.physical_id)
     if ":secret:" in parent.physical_id:
         return {name, SECRET_SUFFIX.sub("", name)}
@@ -236,14 +173,14 @@ def list_parent_names(parent: ResourceState) -> set[str]:
     return {name}
 
 
-def _list_keys(declaration: DeclaredBy, record: ResourceState) -> Iterable[str]:
+def list_declared_keys(owner_type: DeclaredBy, record: ResourceState) -> Iterable[str]:
     """Return the keys of the children that a resource declares.
 
-    `declaration.keys` is a function or a property name. Without it, the key is the last part of the
+    `owner_type.keys` is a function or a property name. Without it, the key is the last part of the
     physical id: `prod` in `a1b2c3|prod`.
     """
-    if callable(declaration.keys):
-        return declaration.keys(record)
-    if declaration.keys:
-        return iter_strings(record.properties.get(declaration.keys))
+    if callable(owner_type.keys):
+        return owner_type.keys(record)
+    if owner_type.keys:
+        return iter_strings(record.properties.get(owner_type.keys))
     return [record.physical_id.rpartition("|")[2]]

@@ -11,6 +11,7 @@ import pytest
 from driftwarden.compare import ComparisonContext
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.compare.foreign_values import check_child
+from driftwarden.compare.uncertain_children import find_uncertain_children
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.registry import find_parent_type
@@ -53,7 +54,9 @@ def test_method_with_an_unknown_part_may_declare_a_child(
         build_record("ApiGateway::RestApi", {}),
     )
     assert (
-        ChildMatcher(collection, parent, build_context(method), "us-east-1").find_uncertain(children)
+        find_uncertain_children(
+            ChildMatcher(collection, parent, build_context(method), "us-east-1"), children
+        )
         == expected
     )
 

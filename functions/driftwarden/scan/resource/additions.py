@@ -22,6 +22,7 @@ from driftwarden.compare.foreign_values import (
     is_being_removed,
     iter_declarations,
 )
+from driftwarden.compare.uncertain_children import find_uncertain_children
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
@@ -288,7 +289,7 @@ class AdditionScan:
             if is_deployed.is_unknown:
                 answer = is_deployed
                 owners = dict(enumerate(matcher.find_declarations(children)))
-            for index, is_uncertain in enumerate(matcher.find_uncertain(children)):
+            for index, is_uncertain in enumerate(find_uncertain_children(matcher, children)):
                 owner = owners.get(index)
                 if owner or is_uncertain:
                     earlier = found[index]
