@@ -51,56 +51,69 @@ def compare(
     """
     with record_decisions(decisions):
         record, baseline = apply_controllers(record, baseline, live, context)
-        result = _compare_within_stack(record, baseline, live, context)
-    if not (result.changes or result.undeclared):
-        return result
+        with_foreign = _compare_within_stack(record, baseline, live, context)
+    if not (with_foreign.changes or with_foreign.undeclared):
+        return with_foreign
     differ = ResourceDiffer.from_record(record, baseline, context)
-    own = apply_ownership(differ, live, result, partial(_compare_within_stack, record, context=context))
-    if own != result:
-        own = replace(own, with_foreign_values=result)
+    without_foreign = apply_ownership(
+        differ, live, with_foreign, partial(_compare_within_stack, record, context=context)
+    )
+    if without_foreign != with_foreign:
+        without_foreign = replace(without_foreign, with_foreign_values=with_foreign)
     rules = differ.root.rules
     if rules.controlled_by or rules.autoscaled_by:
-        return _mark_awaiting_deployment(differ, live, result, own)
-    return own
+        return _mark_awaiting_deployment(differ, live, with_foreign, without_foreign)
+    return without_foreign
 
 
 class _FinishedDeployments(OtherStacks):
-    """The other stacks as they will be once their deployments end. `answer` names one that was consulted."""
+    """The other stacks as they will be once their deployments end.
+
+    Attributes:
+        awaited_deployment: The real `is_deployed` of the last unfinished resource that a lookup returned.
+    """
 
     def __init__(self, stacks: OtherStacks) -> None:
         self._stacks = stacks
-        self.answer = NO
+        self.awaited_deployment = NO
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         for other in self._stacks.find_by_type(*type_names):
             if other.is_deployed.awaits_deployment:
-                self.answer = other.is_deployed
+                self.awaited_deployment = other.is_deployed
                 yield replace(other, is_deployed=YES)
             else:
                 yield other
 
 
 def _mark_awaiting_deployment(
-    differ: ResourceDiffer, live: Mapping[str, Any], result: ComparisonResult, own: ComparisonResult
+    differ: ResourceDiffer,
+    live: Mapping[str, Any],
+    with_foreign: ComparisonResult,
+    without_foreign: ComparisonResult,
 ) -> ComparisonResult:
     """Mark the differences that will be explained once another stack's running deploy ends.
 
-    For example, that deploy adds a scaling target whose range includes the live capacity. `result` has the
-    differences within the stack, and `own` those that no other stack declares. Returns a copy of `own`.
+    For example, that deploy adds a scaling target whose range includes the live capacity. Returns a copy of
+    `without_foreign`, the differences that no other stack declares.
     """
     stacks = _FinishedDeployments(differ.context.other_stacks)
     context = replace(differ.context, other_stacks=stacks)
     record, baseline = apply_controllers(differ.record, differ.baseline, live, context)
     later = _compare_within_stack(record, baseline, live, context)
-    explained = {item.path for item in (*result.changes, *result.undeclared)}
+    explained = {item.path for item in (*with_foreign.changes, *with_foreign.undeclared)}
     explained -= {item.path for item in (*later.changes, *later.undeclared)}
 
     def mark(item: Difference) -> Difference:
         if item.path in explained:
-            return replace(item, is_foreign=stacks.answer)
+            return replace(item, is_foreign=stacks.awaited_deployment)
         return item
 
-    return replace(own, changes=tuple(map(mark, own.changes)), undeclared=tuple(map(mark, own.undeclared)))
+    return replace(
+        without_foreign,
+        changes=tuple(map(mark, without_foreign.changes)),
+        undeclared=tuple(map(mark, without_foreign.undeclared)),
+    )
 
 
 def _compare_within_stack(

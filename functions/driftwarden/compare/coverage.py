@@ -13,11 +13,9 @@ from typing import Any, Final
 
 from driftwarden.compare.blocks import is_disabled, is_false_or_empty
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.missing_fields import (
-    iter_missing_fields,
-)
+from driftwarden.compare.missing_fields import iter_missing_fields
 from driftwarden.compare.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules import PropertyContext, get_record_context, to_wildcard_path
+from driftwarden.compare.rules import PropertyContext, to_wildcard_path
 from driftwarden.compare.template import is_declared
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Path, Properties, ResourceState
@@ -43,23 +41,24 @@ def find_gaps(record: ResourceState, live: Properties, differing: Collection[Pat
         The outermost path of each value with the reason, sorted by path. List elements have their indexes.
     """
     gaps = {}
-    for prop, path, value in iter_missing_fields(
-        get_record_context(record), [((), record.properties)], [live]
-    ):
+    for prop, path, value in iter_missing_fields(record, live):
         if not is_editable(record.resource_type, prop.schema_path):
             continue
-        if reason := _explain_uncovered(record, prop):
+        if reason := _explain_unreadable(record, prop):
             # The read lacks this field, so a difference in its parent says nothing about it.
-            is_compared = any(is_within(other, [path]) for other in differing)
-        else:
-            # A list is reported as a whole, so look for a difference at the path before any index.
-            outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
-            is_compared = overlaps(outside_lists, differing) or _is_implied_by_absence(record, prop, value)
-        if not is_compared:
-            # A function's code is not returned either, but it can be downloaded.
-            write_only = bool(reason) and prop.never_read_back and path[0] != "Code"
-            gaps[path] = Gap(path=path, reason=reason or NOT_RETURNED_REASON, write_only=write_only)
+            if not any(is_within(other, [path]) for other in differing):
+                # A function's code is not returned either, but it can be downloaded.
+                write_only = prop.never_read_back and path[0] != "Code"
+                gaps[path] = Gap(path=path, reason=reason, write_only=write_only)
+        elif not _is_reported(path, differing) and not _is_implied_by_absence(record, prop, value):
+            gaps[path] = Gap(path=path, reason=NOT_RETURNED_REASON, write_only=False)
     return tuple(gaps[path] for path in sorted(gaps, key=str))
+
+
+def _is_reported(path: Path, differing: Collection[Path]) -> bool:
+    # A list is reported as a whole, so look for a difference at the path before any index.
+    outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
+    return overlaps(outside_lists, differing)
 
 
 def is_editable(resource_type: str, path: Path) -> bool:
@@ -95,10 +94,8 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
             expanded.update(expansion.inputs)
 
     unneeded = []
-    for prop, path, value in iter_missing_fields(
-        get_record_context(record), [((), record.properties)], [live]
-    ):
-        if not _explain_uncovered(record, prop) or path[0] in expanded:
+    for prop, path, value in iter_missing_fields(record, live):
+        if not _explain_unreadable(record, prop) or path[0] in expanded:
             continue
         # A reader may put an input in a request, such as the name of the hosted zone of a record.
         if isinstance(value, str) and prop.schema_path in prop.rules.deploy_inputs:
@@ -107,7 +104,7 @@ def list_unneeded_paths(record: ResourceState, live: Properties) -> list[Path]:
     return unneeded
 
 
-def _explain_uncovered(record: ResourceState, prop: PropertyContext) -> str:
+def _explain_unreadable(record: ResourceState, prop: PropertyContext) -> str:
     """Return why the read cannot return a property, or "" if it can or another property stands for it."""
     if prop.schema_path[0] in prop.rules.substitutions.values() or prop.spec.successor:
         return ""
@@ -124,13 +121,9 @@ def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: 
 
     For example, AWS omits a flag that is false, or a value that is the default.
     """
-    declaration = prop.spec
+    spec = prop.spec
     # These values are compared in a converted form, or as a part of another property.
-    if (
-        declaration.successor
-        or declaration.normalize
-        or prop.schema_path[0] in prop.rules.substitutions.values()
-    ):
+    if spec.successor or spec.normalize or prop.schema_path[0] in prop.rules.substitutions.values():
         return True
     # An unknown value is reported as such, and a controller may unset an optional one.
     is_optional = not (prop.shape.required or prop.create_only or prop.deprecated)
@@ -145,5 +138,5 @@ def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: 
     parent = None
     if len(prop.schema_path) == 1:
         parent = record.properties
-    defaults = (prop.get_default(parent), declaration.reset_value)
+    defaults = (prop.get_default(parent), spec.reset_value)
     return stringify_scalar(value) in map(stringify_scalar, defaults)

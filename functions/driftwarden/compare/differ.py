@@ -13,12 +13,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.absence import (
-    is_confirmed_absent,
-    is_omitted,
-    is_unset,
-    may_be_missing,
-)
+from driftwarden.compare.absence import is_confirmed_absent, is_omitted, is_unset, may_be_missing
 from driftwarden.compare.blocks import is_deeply_empty, is_empty
 from driftwarden.compare.canonical.document import is_json
 from driftwarden.compare.canonical.policy import is_policy
@@ -35,11 +30,7 @@ from driftwarden.compare.explain import (
 )
 from driftwarden.compare.field_pairs import FieldPair, pair_fields
 from driftwarden.compare.lists import ListComparator
-from driftwarden.compare.objects import (
-    diff_policies,
-    diff_tag_maps,
-    selects_other_variant,
-)
+from driftwarden.compare.objects import diff_policies, diff_tag_maps, selects_other_variant
 from driftwarden.compare.rules import PropertyContext, get_record_context
 from driftwarden.compare.siblings.autoscaling import is_in_scaling_range
 from driftwarden.compare.siblings.owned import remove_sibling_values

@@ -9,10 +9,7 @@ from typing import Any
 from driftwarden.compare.blocks import is_disabled
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.explain import trace_rule
-from driftwarden.compare.list_order import (
-    index_by_key,
-    is_unordered,
-)
+from driftwarden.compare.list_order import index_by_key, is_unordered
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList

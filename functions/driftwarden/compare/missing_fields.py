@@ -9,20 +9,33 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from driftwarden.compare.blocks import is_disabled, is_empty
-from driftwarden.compare.rules import PropertyContext
-from driftwarden.core.model import Path, Properties
+from driftwarden.compare.rules import PropertyContext, get_record_context
+from driftwarden.core.model import Path, Properties, ResourceState
 
-_Values: TypeAlias = Sequence[tuple[Path, Any]]
+_DeclaredValues: TypeAlias = Sequence[tuple[Path, Any]]
 """The declared values at one schema path. There can be several inside a list."""
 
 
-def iter_missing_fields(
-    prop: PropertyContext, declared: _Values, live: Sequence[Any]
-) -> Iterator[tuple[PropertyContext, Path, Any]]:
-    """Yield the outermost declared fields that `live` lacks, and the unreadable fields inside them.
+class MissingField(NamedTuple):
+    """A declared value that the read lacks. Unlike `prop.path`, `path` has list indexes."""
+
+    prop: PropertyContext
+    path: Path
+    value: Any
+
+
+def iter_missing_fields(record: ResourceState, live: Properties) -> Iterator[MissingField]:
+    """Yield the outermost declared fields that `live` lacks, and the unreadable fields inside them."""
+    return _iter_missing(get_record_context(record), [((), record.properties)], [live])
+
+
+def _iter_missing(
+    prop: PropertyContext, declared: _DeclaredValues, live: Sequence[Any]
+) -> Iterator[MissingField]:
+    """Compare all declared values at one schema path with all live values at that path.
 
     The elements of a list are not paired. A field is missing if fewer live than declared elements have it.
     """
@@ -31,7 +44,7 @@ def iter_missing_fields(
 
     if elements := _list_nested_elements(declared):
         live_lists = (value for value in live if isinstance(value, list))
-        yield from iter_missing_fields(prop.element, elements, list(chain.from_iterable(live_lists)))
+        yield from _iter_missing(prop.element, elements, list(chain.from_iterable(live_lists)))
 
     objects = [value for value in live if isinstance(value, Mapping)]
     if live and not objects:
@@ -43,15 +56,15 @@ def iter_missing_fields(
         expected_count = min(len(values), max(len(objects), 1))
         if len(returned) < expected_count:
             if child.never_read_back or child.is_unread or child.is_unknown_field:
-                yield from ((child, path, value) for path, value in values)
+                yield from (MissingField(child, path, value) for path, value in values)
                 continue
             # AWS omits the other fields of a disabled object.
             if objects and not all(map(is_disabled, objects)):
-                yield from ((child, path, value) for path, value in values)
-        yield from iter_missing_fields(child, values, returned)
+                yield from (MissingField(child, path, value) for path, value in values)
+        yield from _iter_missing(child, values, returned)
 
 
-def _list_nested_elements(declared: _Values) -> _Values:
+def _list_nested_elements(declared: _DeclaredValues) -> _DeclaredValues:
     """Return the elements of the declared lists that are objects or lists themselves."""
     elements = []
     for path, value in declared:
@@ -63,7 +76,7 @@ def _list_nested_elements(declared: _Values) -> _Values:
     return elements
 
 
-def _group_fields(declared: _Values) -> Mapping[str, _Values]:
+def _group_fields(declared: _DeclaredValues) -> Mapping[str, _DeclaredValues]:
     """Return the fields of the declared objects by name. A name with a reference in it is left out."""
     fields = defaultdict(list)
     for path, value in declared:

@@ -5,10 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from driftwarden.compare.child_contents import request_creates_child
-from driftwarden.compare.children import (
-    ChildMatcher,
-    list_declared_keys,
-)
+from driftwarden.compare.children import ChildMatcher, list_declared_keys
 from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
 from driftwarden.resources.spec.children import Child, DeclaredBy
 from driftwarden.resources.spec.responses import get_path

@@ -20,10 +20,7 @@ from driftwarden.compare.explain import Verdict, record_decision, trace_elements
 from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings.owned import has_policy_resource
 from driftwarden.compare.template import mark_unknown_values
-from driftwarden.compare.user_values import (
-    is_public_or_cross_account,
-    looks_user_added,
-)
+from driftwarden.compare.user_values import is_public_or_cross_account, looks_user_added
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind

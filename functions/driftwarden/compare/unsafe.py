@@ -20,7 +20,7 @@ from driftwarden.compare.template import mark_unknown_values
 from driftwarden.compare.undeclared import is_renamed_field
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
@@ -45,20 +45,11 @@ def add_unsafe_values(
     if context.ignore_undeclared:
         return differences
     if differences and record.observed is not None and record.properties:
-        # A reader's placeholder for a missing object, such as Block Public Access, is not a configured value.
-        configured = {
-            name: value
-            for name, value in baseline.items()
-            if not isinstance(value, Mapping)
-            or value != get_property(record.resource_type, (name,)).spec.empty
-        }
-        unsafe_captured_paths = [item.path for item in find_unsafe_values(record, configured, context)]
+        unsafe_paths = _list_unsafe_captured_paths(record, baseline, context)
         differences = [
             item
             for item in differences
-            if not (
-                is_within(item.path, unsafe_captured_paths) and _matches_template(record, item, live, context)
-            )
+            if not (is_within(item.path, unsafe_paths) and _matches_template(record, item, live, context))
         ]
     reported = [item.path for item in differences]
     unsafe = find_unsafe_values(record, live, context)
@@ -83,6 +74,18 @@ def find_unsafe_values(
     # A custom resource of the stack may have set the value, so search again with such values declared.
     found = find(*apply_controllers(template_record, mark_unknown_values(record.properties), values, context))
     return [replace(item, kind=Kind.UNDECLARED) for item in found]
+
+
+def _list_unsafe_captured_paths(
+    record: ResourceState, capture: Properties, context: ComparisonContext
+) -> list[Path]:
+    configured = {}
+    for name, value in capture.items():
+        # A reader's placeholder for a missing object, such as Block Public Access, is not a configured value.
+        placeholder = get_property(record.resource_type, (name,)).spec.empty
+        if not (isinstance(value, Mapping) and value == placeholder):
+            configured[name] = value
+    return [item.path for item in find_unsafe_values(record, configured, context)]
 
 
 def _matches_template(
@@ -151,14 +154,20 @@ class _UnsafeValueFinder:
                 continue
 
             child = prop.get_child(key)
-            child_default = child.get_initial_value(value, self.values)
-            if not child.spec.has_default:
-                if isinstance(default, Mapping):
-                    child_default = default.get(key, child_default)
-                elif not isinstance(child_default, list) and child_default != item:
-                    # The schema's default is uncertain. It can explain a value, but cannot prove an edit.
-                    child_default = ABSENT
+            child_default = self._get_field_default(child, value, default)
             yield from self.find(child, declared.get(key, ABSENT), item, child_default)
+
+    def _get_field_default(self, field: PropertyContext, parent: Properties, parent_default: Any) -> Any:
+        """Return a field's default from its spec, else from its parent's default, else from the schema."""
+        default = field.get_initial_value(parent, self.values)
+        if field.spec.has_default:
+            return default
+        if isinstance(parent_default, Mapping):
+            return parent_default.get(field.name, default)
+        # The schema's default is uncertain. It can explain a value, but cannot prove an edit.
+        if isinstance(default, list) or default == parent[field.name]:
+            return default
+        return ABSENT
 
     def _find_in_attributes(
         self, prop: PropertyContext, declared: Any, value: list[Any], default: Any

@@ -136,7 +136,7 @@ def _iter_grantees(statement: Statement) -> Iterator[tuple[str, Any]]:
     """Yield the (field, values) that an Allow admits or that a Deny exempts."""
     if is_allow(statement):
         yield "Principal", [*get_principals(statement), *get_resources(statement)]
-        yield from iter_conditions(statement, positive=True)
+        yield from iter_conditions(statement, only_restricting=True)
     else:
         yield from iter_exemptions(statement)
 

@@ -28,15 +28,17 @@ class LeafChange:
     """The recorded and live value at one leaf path. List indexes are written as `*`.
 
     A parameter in a list of name-value pairs has its name as the last segment, as it would in a map.
-    `is_cleared` means that no list element has a live value at this path. `added_at` is the path of the
-    new field or list element that contains the leaf, or None if the leaf is not part of a pure addition.
+
+    Attributes:
+        is_cleared: No list element has a live value at this path.
+        addition_path: The new field or list element that contains the leaf, if it is part of a pure addition.
     """
 
     path: Path
     before: Any
     after: Any
     is_cleared: bool = False
-    added_at: Path | None = None
+    addition_path: Path | None = None
 
 
 def split_change(change: Difference) -> list[LeafChange]:
@@ -52,10 +54,10 @@ def split_change(change: Difference) -> list[LeafChange]:
             # An empty object can be a choice, such as the WAF action `Block: {}`. An empty list is not.
             if all(side in (ABSENT, None, "", []) for side in (recorded, live)):
                 continue
-            added_at = None
+            addition_path = None
             if is_unset(recorded):
-                added_at = next((prefix for prefix in added if path[: len(prefix)] == prefix), None)
-            leaf = LeafChange(path, recorded, live, is_cleared=path not in after, added_at=added_at)
+                addition_path = next((prefix for prefix in added if path[: len(prefix)] == prefix), None)
+            leaf = LeafChange(path, recorded, live, is_cleared=path not in after, addition_path=addition_path)
             leaf_changes.append(leaf)
 
     # Leaves are pooled by path, so opposite changes to two elements of a list would cancel out.

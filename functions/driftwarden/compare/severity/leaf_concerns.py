@@ -28,6 +28,8 @@ from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.compare.severity.words import compile_words, is_name, is_off, to_snake_case
 from driftwarden.core.model import SeverityLevel
 
+_METADATA_RULE: Final = "C-TEXT"
+_GROUP_MEMBERSHIP_RULE: Final = "A-GROUP"
 _OFF_RULES: Final = ("B-SCHED", "E-KMS-OFF", "G-OFF")
 """Ids of the rules that match when a resource is switched off."""
 _LIMIT: Final = compile_words(
@@ -56,86 +58,100 @@ _REPLACES_ACCESS: Final = Concern(
 _SWITCHES_ON: Final = Concern("it switches something back on", reopens_access=True)
 
 
-def find_leaf_concern(leaf: LeafChange, resource_type: str) -> Concern | None:
+def find_leaf_concern(write: LeafChange, resource_type: str) -> Concern | None:
     """Return the first concern about replacing the live value (`before`) with the expected one (`after`)."""
-    if risk := rate_leaf(leaf, resource_type):
+    if risk := rate_leaf(write, resource_type):
         return build_concern(risk)
-    if _INCIDENT.search(f"{leaf.path[1:]}{leaf.before}") and not _INCIDENT.search(str(leaf.after)):
+    if _removes_incident_marker(write):
         return Concern("it marks an incident")
-    reverse = LeafChange(leaf.path, leaf.after, leaf.before)
-    edit = classify_leaf(reverse, resource_type)
-    is_zeroed = rate_leaf(reverse, resource_type) is ZERO
-    if is_zeroed or (edit.rule in _OFF_RULES and edit.level is SeverityLevel.HIGH):
+
+    edit = LeafChange(write.path, before=write.after, after=write.before)
+    edit_severity = classify_leaf(edit, resource_type)
+    was_scaled_to_zero = rate_leaf(edit, resource_type) is ZERO
+    was_switched_off = edit_severity.rule in _OFF_RULES and edit_severity.level is SeverityLevel.HIGH
+    if was_scaled_to_zero or was_switched_off:
         return _SWITCHES_ON
 
-    is_cosmetic = edit.rule == "C-TEXT"
-    if not is_cosmetic:
-        concern = _check_rating(leaf, resource_type)
+    if edit_severity.rule != _METADATA_RULE:
+        concern = _check_rating(write, resource_type)
         if concern:
             return concern
 
-    removes_unsafe_value = is_unset(leaf.after) and edit.level.is_at_least(SeverityLevel.HIGH)
-    if _is_read_by_application(leaf, resource_type) and not removes_unsafe_value:
+    removes_unsafe_value = is_unset(write.after) and edit_severity.level.is_at_least(SeverityLevel.HIGH)
+    if _is_read_by_application(write, resource_type) and not removes_unsafe_value:
         return UNKNOWN_EFFECT
     return None
 
 
-def _is_read_by_application(leaf: LeafChange, resource_type: str) -> bool:
+def _removes_incident_marker(write: LeafChange) -> bool:
+    """Match a key or a live value such as `quarantined`, unless the written value has such a word too."""
+    nested_keys = write.path[1:]
+    return bool(_INCIDENT.search(f"{nested_keys}{write.before}")) and not _INCIDENT.search(str(write.after))
+
+
+def _is_read_by_application(write: LeafChange, resource_type: str) -> bool:
     """Match a variable or parameter that is not named for tuning. It can be a kill switch or a credential."""
-    is_variable = any(str(step).endswith("Variables") for step in leaf.path[:-1])
-    is_parameter = (resource_type, leaf.path) == ("AWS::SSM::Parameter", ("Value",))
-    is_tuning = _TUNING.search(to_snake_case(map(str, leaf.path))) and not _switches_on(leaf)
+    is_variable = any(str(step).endswith("Variables") for step in write.path[:-1])
+    is_parameter = (resource_type, write.path) == ("AWS::SSM::Parameter", ("Value",))
+    is_tuning = _TUNING.search(to_snake_case(map(str, write.path))) and not _switches_on(write)
     return (is_variable or is_parameter) and not is_tuning
 
 
-def _check_rating(leaf: LeafChange, resource_type: str) -> Concern | None:
-    rating = classify_leaf(leaf, resource_type)
-    rules = get_rules_for_path(resource_type, leaf.path)
-    if rating.rule == "A-GROUP":
+def _check_rating(write: LeafChange, resource_type: str) -> Concern | None:
+    """Check a write that no one-way rule calls unsafe, from the strongest evidence to the weakest."""
+    severity = classify_leaf(write, resource_type)
+    if severity.rule == _GROUP_MEMBERSHIP_RULE:
         return UNREAD_GROUP
-    stricter = classify_tightening(leaf, resource_type)
-    # `find_leaf_concern` has already applied the rules that have a direction.
-    undirected = []
-    for rule in rules:
-        if rule.level.is_at_least(SeverityLevel.HIGH) and rule.when(leaf.before, leaf.after):
-            undirected.append(rule.id)
 
-    if stricter and stricter.level is SeverityLevel.LOW:
+    tightening = classify_tightening(write, resource_type)
+    is_certainly_stricter = tightening is not None and tightening.level is SeverityLevel.LOW
+    if is_certainly_stricter:
         return None
-    # Medium means that only the names say so. Turning on `PasswordAuthentication` is rated that way too.
-    if stricter and not undirected and not _switches_on(leaf):
-        return None
-    if undirected:
-        if any(map(ACCESS_RULE.match, undirected)):
+
+    if rule_ids := _list_matching_high_rules(write, resource_type):
+        if any(map(ACCESS_RULE.match, rule_ids)):
             return _REPLACES_ACCESS
         return UNKNOWN_EFFECT
-    if rating.level.is_at_least(SeverityLevel.HIGH):
-        return build_concern(rating)
-    return _check_setting(leaf)
+
+    # Names can mislead about a switch: turning on `PasswordAuthentication` only sounds stricter.
+    is_probably_stricter = tightening is not None and not _switches_on(write)
+    if is_probably_stricter:
+        return None
+    if severity.level.is_at_least(SeverityLevel.HIGH):
+        return build_concern(severity)
+    return _check_setting(write)
 
 
-def _switches_on(leaf: LeafChange) -> bool:
-    return (is_off(leaf.before) or parse_number(leaf.before) == 0) and not is_off(leaf.after)
+def _list_matching_high_rules(write: LeafChange, resource_type: str) -> list[str]:
+    return [
+        rule.id
+        for rule in get_rules_for_path(resource_type, write.path)
+        if rule.level.is_at_least(SeverityLevel.HIGH) and rule.when(write.before, write.after)
+    ]
 
 
-def _check_setting(leaf: LeafChange) -> Concern | None:
+def _switches_on(write: LeafChange) -> bool:
+    return (is_off(write.before) or parse_number(write.before) == 0) and not is_off(write.after)
+
+
+def _check_setting(write: LeafChange) -> Concern | None:
     """Check a change that is rated neither stricter nor unsafe."""
-    before = leaf.before
-    after = leaf.after
-    name = to_snake_case(map(str, leaf.path))
+    before = write.before
+    after = write.after
+    name = to_snake_case(map(str, write.path))
     is_limit = bool(_LIMIT.search(name))
-    is_unclear = is_security_setting(leaf, _SELECTION)
+    is_unclear = is_security_setting(write, _SELECTION)
     if _TUNING.search(name) and not (is_limit or is_unclear):
         return None
-    if _switches_on(leaf):
+    if _switches_on(write):
         return _SWITCHES_ON._replace(reopens_access=is_limit)
     if is_limit and not (triggers.decreases | triggers.becomes_set)(before, after):
         return Concern("it raises or removes a limit")
 
     is_text = is_name(after)
     # A list element or a keyword that is put back can enable a feature, such as a table's stream.
-    is_keyword = is_text and "Variables" not in leaf.path
-    is_put_back = is_unset(before) and ("*" in leaf.path or is_keyword)
+    is_keyword = is_text and "Variables" not in write.path
+    is_put_back = is_unset(before) and ("*" in write.path or is_keyword)
     is_opaque = is_text and not _PLAIN_TEXT.fullmatch(after)
     if is_unclear or is_put_back or is_opaque:
         return UNKNOWN_EFFECT

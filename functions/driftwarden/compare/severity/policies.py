@@ -80,14 +80,14 @@ def restricts_callers(statement: Statement) -> bool:
     """Return whether a condition limits the statement to specific callers."""
     return any(
         key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in to_list(values))
-        for key, values in iter_conditions(statement, positive=True)
+        for key, values in iter_conditions(statement, only_restricting=True)
     )
 
 
-def iter_conditions(statement: Statement, *, positive: bool = False) -> Iterator[tuple[str, Any]]:
+def iter_conditions(statement: Statement, *, only_restricting: bool = False) -> Iterator[tuple[str, Any]]:
     """Yield each condition's lowercase key and its values.
 
-    With `positive`, skip negated operators and those that match when the key is missing.
+    With `only_restricting`, skip negated operators and those that match when the key is missing.
     """
     operators = statement.get("Condition")
     if not isinstance(operators, Mapping):
@@ -97,7 +97,7 @@ def iter_conditions(statement: Statement, *, positive: bool = False) -> Iterator
         allows_missing_key = (
             "not" in name or name.startswith(("null", "forallvalues")) or name.endswith("ifexists")
         )
-        if isinstance(keys, Mapping) and not (positive and allows_missing_key):
+        if isinstance(keys, Mapping) and not (only_restricting and allows_missing_key):
             yield from ((str(key).lower(), values) for key, values in keys.items())
 
 

@@ -88,10 +88,10 @@ def is_stricter_by_name(leaf: LeafChange, resource_type: str) -> bool:
     stricter if its reverse would weaken the resource.
     """
     path_words = to_snake_case(map(str, leaf.path))
-    added_words = format_path_words(leaf.added_at or ())  # Empty unless the leaf is part of an addition.
+    added_words = format_path_words(leaf.addition_path or ())  # Empty unless the leaf is part of an addition.
     is_control = matches_types(resource_type, _CONTROL_TYPES)
 
-    subject = added_words if leaf.added_at else path_words
+    subject = added_words if leaf.addition_path else path_words
     if _EXEMPTION.search(subject):
         return is_unset(leaf.after)
 

@@ -1,9 +1,6 @@
 """Recognize a change that only makes a setting stricter, such as turning on a log or encryption.
 
 Such a change is still drift, but is at most medium. If the direction is uncertain, it is not stricter.
-
-A `leaf` is the change of one innermost value, from `before` (expected) to `after` (live). Its path has `*`
-for list positions. `added_at` is the path of the new field or element that contains it, if any.
 """
 
 from __future__ import annotations
@@ -17,18 +14,10 @@ from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import get_rules_for_path
-from driftwarden.compare.severity.safer_text import (
-    is_safer_text,
-    only_removes_credentials,
-    refers_to_secret,
-)
-from driftwarden.compare.severity.stricter_names import (
-    is_stricter_by_name,
-)
+from driftwarden.compare.severity.safer_text import is_safer_text, only_removes_credentials, refers_to_secret
+from driftwarden.compare.severity.stricter_names import is_stricter_by_name
 from driftwarden.compare.severity.values import is_masked
-from driftwarden.compare.severity.words import (
-    is_name,
-)
+from driftwarden.compare.severity.words import is_name
 from driftwarden.core.model import Path, Severity, SeverityLevel
 
 _GENERAL_RULE: Final = "G5"
@@ -65,9 +54,9 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
         return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a variable refers to a secret")
     if only_removes_credentials(leaf):
         return build_severity(_GENERAL_RULE, SeverityLevel.MEDIUM, "a credential was removed from code")
-    path = leaf.added_at or leaf.path
-    known = _get_schema_prefix(resource_type, path)
-    description = _describe_change(leaf, path, known)
+    path = leaf.addition_path or leaf.path
+    schema_prefix = _get_schema_prefix(resource_type, path)
+    description = _describe_change(leaf, path, schema_prefix)
     reason = f"stricter than the template: {description}"
 
     for rule in rules:
@@ -77,7 +66,7 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
             return build_severity(rule.id, SeverityLevel.LOW, reason)
 
     # Users choose map keys and names, so their words cannot overrule a rule that matches the change.
-    is_free_text = known != path or (is_name(before) and is_name(after))
+    is_free_text = schema_prefix != path or (is_name(before) and is_name(after))
     is_doubtful = is_free_text and any(rule.when(before, after) for rule in rules)
     is_weaker = is_doubtful or is_weakening(leaf)
     if is_safer_text(leaf) or (not is_weaker and is_stricter_by_name(leaf, resource_type)):
@@ -85,12 +74,12 @@ def classify_tightening(leaf: LeafChange, resource_type: str) -> Severity | None
     return None
 
 
-def _describe_change(leaf: LeafChange, path: Path, known: Path) -> str:
-    """Return a clause such as "an entry of Rules was added". `known` is the part of `path` in the schema."""
+def _describe_change(leaf: LeafChange, path: Path, schema_prefix: Path) -> str:
+    """Return a clause such as "an entry of Rules was added"."""
     # Map keys are the user's own. They could be secret, or chosen to look like a safeguard.
-    names = [str(step) for step in known if step != "*"]
+    names = [str(step) for step in schema_prefix if step != "*"]
     subject = ".".join(names[-2:]) or "the resource"
-    if known != path or path[-1:] == ("*",):
+    if schema_prefix != path or path[-1:] == ("*",):
         subject = f"an entry of {subject}"
 
     for trigger, verb in _VERBS:

@@ -16,11 +16,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.foreign_values import check_candidates, iter_declarations
 from driftwarden.compare.siblings.shared_property import SharedProperty
 from driftwarden.core.answer import NO, Answer
-from driftwarden.core.model import (
-    ABSENT,
-    Properties,
-    ResourceState,
-)
+from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.spec.siblings import list_or_empty

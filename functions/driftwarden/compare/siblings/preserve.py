@@ -6,9 +6,7 @@ For example, a revert of a security group's rules must not remove the rule that 
 from __future__ import annotations
 
 from driftwarden.compare.siblings.shared_property import SharedProperty
-from driftwarden.core.model import (
-    Properties,
-)
+from driftwarden.core.model import Properties
 from driftwarden.resources.spec.siblings import list_or_empty
 
 

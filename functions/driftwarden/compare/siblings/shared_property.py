@@ -19,14 +19,7 @@ from driftwarden.compare.siblings.owned import remove_sibling_values
 from driftwarden.compare.template import mark_unknown_values
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import (
-    ABSENT,
-    NO_OTHER_STACKS,
-    Path,
-    Properties,
-    ResourceState,
-    StackRef,
-)
+from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Path, Properties, ResourceState, StackRef
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.siblings import MatchByField, MatchOne, SiblingLookup, list_or_empty
 
