@@ -60,6 +60,25 @@ class SecretMask:
         return None
 
 
+@dataclass(frozen=True, slots=True)
+class ElementIndex:
+    """The masks of a list's elements, by their value of an identifying field such as `Name`."""
+
+    name_field: str
+    masks: Mapping[str, SecretMask | None]
+
+    def has_element(self, element: Any) -> bool:
+        """Return whether a live element has the name of a recorded one."""
+        if not isinstance(element, Mapping):
+            return False
+        name = element.get(self.name_field)
+        return isinstance(name, str) and name in self.masks
+
+    def get_mask(self, element: Mapping[str, Any]) -> SecretMask | None:
+        """Return the mask of the recorded element that has the name of this one."""
+        return self.masks[element[self.name_field]]
+
+
 FULL_MASK: Final = SecretMask(secret=True)
 
 
@@ -170,11 +189,8 @@ def _mask_list(
     indexed = index_by_identity(mask.elements)
 
     def mask_element(item: Any) -> Any:
-        if isinstance(item, Mapping) and indexed is not None:
-            name, masks = indexed
-            identity = item.get(name)
-            if isinstance(identity, str) and identity in masks:
-                return apply_mask(item, masks[identity], allowed_texts)
+        if indexed is not None and indexed.has_element(item):
+            return apply_mask(item, indexed.get_mask(item), allowed_texts)
         if item in mask.safe_elements:
             return item
         return apply_mask(item, combined_mask, allowed_texts)
@@ -182,12 +198,8 @@ def _mask_list(
     return [mask_element(item) for item in values]
 
 
-def index_by_identity(elements: Sequence[RecordedElement]) -> tuple[str, dict[str, SecretMask | None]] | None:
-    """Index the masks of list elements by an identifying field, such as `Name`.
-
-    Returns:
-        `(field name, masks by field value)`, or None if the elements share no such non-secret field.
-    """
+def index_by_identity(elements: Sequence[RecordedElement]) -> ElementIndex | None:
+    """Index the masks of list elements. Return None if they share no non-secret identifying field."""
     for name in _IDENTITY_FIELDS:
         values = (element.value for element in elements)
         if not all(isinstance(value, Mapping) and isinstance(value.get(name), str) for value in values):
@@ -200,5 +212,5 @@ def index_by_identity(elements: Sequence[RecordedElement]) -> tuple[str, dict[st
         for element in elements:
             identity = element.value[name]
             masks[identity] = merge_masks(masks.get(identity), element.mask)
-        return name, masks
+        return ElementIndex(name, masks)
     return None

@@ -67,10 +67,8 @@ def _get_element_mask(item: Any, mask: SecretMask, include_uncertain: bool) -> S
     """
     indexed = index_by_identity(mask.elements)
     if indexed is not None and isinstance(item, Mapping):
-        name, masks = indexed
-        identity = item.get(name)
-        if isinstance(identity, str) and identity in masks:
-            return masks[identity]
+        if indexed.has_element(item):
+            return indexed.get_mask(item)
         if not include_uncertain:
             return None
 

@@ -60,7 +60,9 @@ def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> Sec
     A new live element needs none, because it already gets the masks of all recorded elements.
     """
     # Without an identifying field, `get("")` is None for all elements, so all count as having the same name.
-    name_field, _ = index_by_identity(mask.elements) or ("", {})
+    name_field = ""
+    if indexed := index_by_identity(mask.elements):
+        name_field = indexed.name_field
     changed = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
     added: list[RecordedElement] = []
     for element in mask.elements:

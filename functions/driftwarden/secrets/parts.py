@@ -94,14 +94,10 @@ def _pair_elements(recorded: list[Any], other: list[Any]) -> Iterator[tuple[Any,
     """Pair elements by identity field if possible. Otherwise try all pairs, as lists may be reordered."""
     indexed = index_by_identity([RecordedElement(item) for item in recorded])
     if indexed is not None:
-        field, _ = indexed
-        recorded_by_name = {item[field]: item for item in recorded}
+        recorded_by_name = {item[indexed.name_field]: item for item in recorded}
         for item in other:
-            if not isinstance(item, Mapping):
-                continue
-            name = item.get(field)
-            if isinstance(name, str) and name in recorded_by_name:
-                yield recorded_by_name[name], item
+            if indexed.has_element(item):
+                yield recorded_by_name[item[indexed.name_field]], item
     elif len(recorded) > _MAX_CROSS_PRODUCT_LENGTH or len(other) > _MAX_CROSS_PRODUCT_LENGTH:
         yield from zip(recorded, other, strict=False)
     else:

@@ -76,7 +76,7 @@ class Redactor:
         self.add(value)
         with self._lock:
             if is_maskable(value):
-                self._whole_values.add(value)
+                self._no_echo_values.add(value)
             # NoEcho values have a lower entropy threshold. `add` handled those that reach the usual one.
             if is_distinctive(value, is_no_echo=True) and not is_distinctive(value):
                 self._add_variants(value)
@@ -84,24 +84,24 @@ class Redactor:
     def add_hashes(self, hashes: HashMatcher) -> None:
         """Register secrets by their hashes. Each is added as plaintext when it is first found in a text."""
         with self._lock:
-            self._hashes.append(hashes)
-            self._searched.clear()
+            self._hash_matchers.append(hashes)
+            self._hashes_of_searched_texts.clear()
             # Most hashed secrets are among the known values. Finding them now saves hashing later texts.
             for value in list(self._known_values):
                 self._add_hashed_secrets(value)
 
     def _add_hashed_secrets(self, text: str) -> None:
         """Register the plaintext of each hashed secret that occurs in a text. A text is searched once."""
-        if not self._hashes or len(text) < MIN_NO_ECHO_LENGTH:
+        if not self._hash_matchers or len(text) < MIN_NO_ECHO_LENGTH:
             return
         with self._lock:
-            if hash(text) in self._searched:
+            if hash(text) in self._hashes_of_searched_texts:
                 return
-            self._searched.add(hash(text))
+            self._hashes_of_searched_texts.add(hash(text))
             forms = [text]
             forms += (decoded for _, decoded in iter_base64_texts(text))
             forms += (unescaped for unescaped, _ in iter_unescaped(text))
-            for hashes, form in product(self._hashes, forms):
+            for hashes, form in product(self._hash_matchers, forms):
                 for secret in hashes.find_new(form):
                     self.add_no_echo(secret)
 
@@ -113,7 +113,7 @@ class Redactor:
     def add_references(self, texts: Iterable[str]) -> None:
         """Register dynamic references that must not be redacted."""
         with self._lock:
-            self._references.update(texts)
+            self._readable_references.update(texts)
 
     def clear(self) -> None:
         """Discard all secrets and references, and rotate the fingerprint key."""
@@ -121,11 +121,11 @@ class Redactor:
             self.searched_sources: set[object] = set()
             self._added: set[tuple[str, str]] = set()
             self._known_values: set[str] = set()
-            self._whole_values: set[str] = set()
+            self._no_echo_values: set[str] = set()
             self._matcher = MultiStringMatcher()
-            self._hashes: list[HashMatcher] = []
-            self._searched: set[int] = set()
-            self._references: set[str] = set()
+            self._hash_matchers: list[HashMatcher] = []
+            self._hashes_of_searched_texts: set[int] = set()
+            self._readable_references: set[str] = set()
             self._fingerprint_key = secrets.token_bytes(_KEY_BYTES)
 
     def redact_text(self, text: str) -> str:
@@ -134,7 +134,9 @@ class Redactor:
         if not spans:
             return mask_text_credentials(text)
         reference_spans = [
-            match.span() for match in REFERENCE_PATTERN.finditer(text) if match.group() in self._references
+            match.span()
+            for match in REFERENCE_PATTERN.finditer(text)
+            if match.group() in self._readable_references
         ]
         spans = [span for span in spans if not _is_inside_any(span, reference_spans)]
         return mask_text_credentials(replace_spans(text, merge_spans(spans), MASK))
@@ -152,7 +154,7 @@ class Redactor:
             return MASK
         if isinstance(value, str):
             text = self.redact_text(value)  # This also finds the hashed secrets.
-            if value in self._whole_values:
+            if value in self._no_echo_values:
                 return MASK
             return text
         if isinstance(value, Mapping):

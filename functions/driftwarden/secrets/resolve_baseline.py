@@ -91,31 +91,24 @@ def resolve_baseline(
     needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded))
     unresolved.add_unknown_values(needed_unknowns)
     resolved = property_resolver.resolve(baseline.values, ())
-    template = resolved
-    mask = resolved.mask
-    display_values = resolved.display_value
-    if record.observed is not None:
+
+    if record.observed is None:
+        template = resolved
+        mask = _extend_mask_to_aliases(record, resolved.mask)
+        display_values = resolved.display_value
+    else:
         # Observed properties may contain a referenced secret in plaintext, so the template's secret paths
         # are masked too.
         substituted = substitute_documents(record, record.properties)
         template = PropertyResolver(record, resolutions, substituted).resolve(substituted.values, ())
-        mask = merge_masks(template.mask, mask)
-    mask = _extend_mask_to_aliases(record, mask)
-    if record.observed is not None:
-        display_values = apply_mask(display_values, mask, frozenset(property_resolver.reference_texts))
-
-    # A whole property map is UNKNOWN if one of its keys is.
-    values: Properties = {}
-    if isinstance(resolved.value, Mapping):
-        values = resolved.value
-    template_values: Properties = {}
-    known = prune(template.value, _is_known)
-    if isinstance(known, Mapping):
-        template_values = unwrap_secrets(known)
+        mask = _extend_mask_to_aliases(record, merge_masks(template.mask, resolved.mask))
+        display_values = apply_mask(
+            resolved.display_value, mask, frozenset(property_resolver.reference_texts)
+        )
 
     return ResolvedBaseline(
-        values=values,
-        template_values=template_values,
+        values=_to_properties(resolved.value),
+        template_values=unwrap_secrets(_to_properties(prune(template.value, _is_known))),
         cause=_select_cause(unresolved.problems),
         reason="; ".join(truncate_list([item.reason for item in unresolved.problems], _MAX_REASONS)),
         gaps=tuple(unresolved.gaps.values()),
@@ -129,6 +122,13 @@ def resolve_baseline(
         unwritable=property_resolver.unwritable,
         redactor=redactor,
     )
+
+
+def _to_properties(resolved: Any) -> Properties:
+    """Return no properties for a map that is UNKNOWN as a whole, because one of its keys is."""
+    if isinstance(resolved, Mapping):
+        return resolved
+    return {}
 
 
 def _extend_mask_to_aliases(record: ResourceState, mask: SecretMask | None) -> SecretMask | None:
