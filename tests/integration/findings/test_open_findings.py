@@ -211,6 +211,44 @@ def test_finding_follows_its_resource_to_another_logical_id(
     assert sorted(stack.security_hub_states) == ["ACTIVE", "ACTIVE", "ARCHIVED"]
 
 
+def deploy_secret_queue_name(stack: WatchedStack, secret: str) -> None:
+    """Replace the queue with one whose name contains the value of a NoEcho parameter."""
+    account_url = stack.physical_ids["Queue"].rpartition("/")[0]
+    stack.physical_ids["Queue"] = f"{account_url}/orders-{secret}"
+    stack.live["Queue"] = stack.template["Queue"]
+    stack.function_settings["Description"] = secret
+    stack.overrides["Function"]["Description"] = HIDDEN
+    stack.deploy()
+
+
+@pytest.mark.parametrize("hides_expected_value", [True, False])
+def test_finding_with_a_masked_physical_id_follows_its_resource(
+    stack: WatchedStack, *, hides_expected_value: bool
+) -> None:
+    deploy_secret_queue_name(stack, "Xq7-Quartz-91-hunter2")
+    before = alert_edit(stack, "Queue")
+    assert before.resource.physical_id.endswith(HIDDEN)
+
+    stack.logical_ids["Queue"] = "Imported"
+    if hides_expected_value:
+        stack.hide("Queue")
+    stack.deploy()
+
+    assert_still_open(stack, before)
+    assert [finding.logical_id for finding in list_open(stack)] == ["Imported"]
+
+
+def test_another_resource_with_the_same_masked_id_does_not_resolve_a_finding(stack: WatchedStack) -> None:
+    deploy_secret_queue_name(stack, "Xq7-Quartz-91-hunter2")
+    alert_edit(stack, "Queue")
+
+    stack.logical_ids["Queue"] = "Other"
+    deploy_secret_queue_name(stack, "Zk4-Basalt-57-hunter3")
+
+    assert list_ends(stack.scan()) == ["removed"]
+    assert "may still exist" in stack.messages[0]["email"]
+
+
 def test_edit_that_an_event_found_keeps_its_expected_value_across_a_deploy(stack: WatchedStack) -> None:
     before = alert_edit(stack, "Handler", only="Function")
     stack.deploy_runtime("python3.13")

@@ -79,15 +79,26 @@ class ExpectationBuilder:
         the physical id finds the resource, provided that exactly one matches.
         """
         own = self._records.get(finding.logical_id)
-        digest = (finding.evidence.expectation or Expectation()).resource
+        stored = finding.evidence.expectation or Expectation()
+        digest = stored.resource
         # An id can be a secret in one scan and not in the next, so try both forms. A finding without a digest
         # stays with its logical id.
         if own and digest in ("", self._digest_redacted(own.physical_id), digest_value(own.physical_id)):
             return own.logical_id
-        matches = self._by_physical_id.get((finding.type, digest), [])
+        matches = self._by_physical_id.get((finding.type, digest)) or self._match_masked_id(stored)
         if len(matches) != 1:
             return None
         return matches[0].logical_id
+
+    def _match_masked_id(self, stored: Expectation) -> list[ResourceState]:
+        """Several resources can have the same masked id, such as `orders-***`, so also match the identity."""
+        candidates = self._by_identity.get(stored.identity, ())
+        return [item for item in candidates if self._digest_redacted(item.physical_id) == stored.resource]
+
+    @cached_property
+    def _by_identity(self) -> Mapping[str, list[ResourceState]]:
+        origin = self._scanner.state.origin
+        return group_by(self._records.values(), lambda record: identify_resource(record, origin))
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
         """Return the redacted properties that only name resources of the stack, or None if there are none.
@@ -145,8 +156,7 @@ class ExpectationBuilder:
         """The resources by type and by the digest of their unredacted physical id.
 
         These digests stay in memory, so they need no redaction. Redaction leaves an id without a secret as it
-        is, so its stored digest matches. A finding that was stored with a masked id matches nothing here, and
-        does not follow its resource to another logical id.
+        is, so its stored digest matches.
         """
         return group_by(self._records.values(), lambda r: (r.resource_type, digest_value(r.physical_id)))
 
