@@ -8,11 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import Final
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Path
 from driftwarden.core.policy_copies import DOCUMENT, get_target, is_in_document
 from driftwarden.scan.resource.result import ResourceScanResult
+
+NO_TARGET: Final = ""
+"""The target of a difference outside the policy's document, such as one in its list of roles."""
 
 
 def merge_copies(result: ResourceScanResult, copies: dict[str, ResourceScanResult]) -> ResourceScanResult:
@@ -31,8 +35,8 @@ def assign_target(differences: Iterable[Difference], target: str) -> list[Differ
 
 
 def isolate_copy(result: ResourceScanResult, target: str) -> ResourceScanResult:
-    """Return the result as if the policy had only this target. For "", keep the differences of no copy."""
-    own = tuple(replace(item, target="") for item in result.differences if item.target == target)
+    """Return the result as if the policy had only this target."""
+    own = tuple(replace(item, target=NO_TARGET) for item in result.differences if item.target == target)
     return replace(result.select_copy(target), differences=own, copies={})
 
 
@@ -48,13 +52,13 @@ def _list_equal_copies(result: ResourceScanResult) -> list[str]:
 
 
 def find_target(result: ResourceScanResult, path: Path) -> str:
-    """Return the target of an earlier finding from its redacted path, or "" if it is outside the document."""
+    """Return the target of an earlier finding from its redacted path."""
     if not is_in_document(path):
-        return ""
+        return NO_TARGET
     printed = get_target(path)
     if not printed:
         # Release 0.5.0 reported only the copy in `result.live`.
-        return next(iter(_list_equal_copies(result)), "")
+        return next(iter(_list_equal_copies(result)), NO_TARGET)
     for target in result.copies:
         if get_target(result.mask_path(Difference(path=(DOCUMENT,), target=target))) == printed:
             return target

@@ -20,18 +20,10 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.absorbed import restore_absorbed
 from driftwarden.scan.snapshots.capture import read_capture
 from driftwarden.scan.snapshots.deployment_change import DeploymentChange
-from driftwarden.scan.snapshots.deployments import (
-    describe_deployment,
-)
-from driftwarden.scan.snapshots.document import (
-    DeploymentSnapshot,
-    ResourceSnapshot,
-)
+from driftwarden.scan.snapshots.deployments import describe_deployment
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.updates import (
-    follow_stack_tags,
-    update_read_formats,
-)
+from driftwarden.scan.snapshots.updates import follow_stack_tags, update_read_formats
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,7 +61,7 @@ class ExpectationBuilder:
         """Return what to expect of a resource that was read. `stored` is None if it has no snapshot yet."""
         record = encoder.record
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
-        still_open_paths = self.findings.list_live_paths(result)
+        still_open_paths = self.findings.list_still_open_paths(result)
 
         # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())

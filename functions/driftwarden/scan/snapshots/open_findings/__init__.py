@@ -1,6 +1,7 @@
 """Decides whether the findings of earlier scans are still open.
 
-`checker.py` runs these steps for each finding that the comparison no longer reports:
+`checker.py` finds each finding's resource (`locator.py`). If the comparison no longer reports the finding,
+`decision.py` runs these steps:
 
 1. Digest the sources of its expected value, to see whether a deploy changed them (`expectations.py`).
 2. Find its live value, and whether that changed (`live_values.py`).

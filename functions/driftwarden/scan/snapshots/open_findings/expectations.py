@@ -19,10 +19,8 @@ from typing import Any
 from driftwarden.compare.siblings.other_stacks import find_foreign_attachments
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Path, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.model import TrackedFinding
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -51,7 +49,7 @@ class ExpectationBuilder:
             attachments = self._digest_attachments(record, str(path[0]))
         expectation = Expectation(
             # Is it still the same physical resource?
-            resource=self._digest_redacted(record.physical_id),
+            resource=digest_redacted(record.physical_id, self._scanner),
             # Did a deploy change this value, the resource, or its attachments?
             declared=digest_declaration(record, path),
             deployment=deployment,
@@ -72,34 +70,6 @@ class ExpectationBuilder:
         # Many findings can have equal expectations, so share one object to save memory.
         return self._expectations.setdefault(expectation, expectation)
 
-    def find_resource(self, finding: TrackedFinding) -> str | None:
-        """Return the logical id that a finding's physical resource has now, or None if the stack lacks it.
-
-        It is usually the finding's own logical id. After an import under another logical id, the digest of
-        the physical id finds the resource, provided that exactly one matches.
-        """
-        own = self._records.get(finding.logical_id)
-        stored = finding.evidence.expectation or Expectation()
-        digest = stored.resource
-        # An id can be a secret in one scan and not in the next, so try both forms. A finding without a digest
-        # stays with its logical id.
-        if own and digest in ("", self._digest_redacted(own.physical_id), digest_value(own.physical_id)):
-            return own.logical_id
-        matches = self._by_physical_id.get((finding.type, digest)) or self._match_masked_id(stored)
-        if len(matches) != 1:
-            return None
-        return matches[0].logical_id
-
-    def _match_masked_id(self, stored: Expectation) -> list[ResourceState]:
-        """Several resources can have the same masked id, such as `orders-***`, so also match the identity."""
-        candidates = self._by_identity.get(stored.identity, ())
-        return [item for item in candidates if self._digest_redacted(item.physical_id) == stored.resource]
-
-    @cached_property
-    def _by_identity(self) -> Mapping[str, list[ResourceState]]:
-        origin = self._scanner.state.origin
-        return group_by(self._records.values(), lambda record: identify_resource(record, origin))
-
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
         """Return the redacted properties that only name resources of the stack, or None if there are none.
 
@@ -116,7 +86,7 @@ class ExpectationBuilder:
         """Return the digests of what a resource declares, and of the update that last deployed it."""
         if record.logical_id not in self._deployments:
             declared = {name: digest_declaration(record, (name,)) for name in record.properties}
-            deployment = digest_value([declared, self._digest_redacted(record.stack_tags)])
+            deployment = digest_value([declared, digest_redacted(record.stack_tags, self._scanner)])
             self._deployments[record.logical_id] = deployment, digest_revision(record)
         return self._deployments[record.logical_id]
 
@@ -131,7 +101,7 @@ class ExpectationBuilder:
         key = (record.logical_id, name)
         if key not in self._attachments:
             if attached := self._find_attachments(record, name):
-                self._attachments[key] = self._digest_redacted(attached)
+                self._attachments[key] = digest_redacted(attached, self._scanner)
             else:
                 self._attachments[key] = ""
         return self._attachments[key]
@@ -152,15 +122,6 @@ class ExpectationBuilder:
         return {record.physical_id for record in self._records.values()}
 
     @cached_property
-    def _by_physical_id(self) -> Mapping[tuple[str, str], list[ResourceState]]:
-        """The resources by type and by the digest of their unredacted physical id.
-
-        These digests stay in memory, so they need no redaction. Redaction leaves an id without a secret as it
-        is, so its stored digest matches.
-        """
-        return group_by(self._records.values(), lambda r: (r.resource_type, digest_value(r.physical_id)))
-
-    @cached_property
     def _referrers(self) -> Mapping[str, list[ResourceState]]:
         """For each text, such as a role name, the resources that have it in a top-level property."""
         referrers = defaultdict(list)
@@ -169,9 +130,10 @@ class ExpectationBuilder:
                 referrers[text].append(record)
         return referrers
 
-    def _digest_redacted(self, value: Any) -> str:
-        """Digest a value for storage. Redact it first, or a secret could be guessed from the digest."""
-        return digest_value(to_json_value(self._scanner.resolver.redactor.redact(value)))
+
+def digest_redacted(value: Any, scanner: ResourceScanner) -> str:
+    """Digest a value for storage. Redact it first, or a secret could be guessed from the digest."""
+    return digest_value(to_json_value(scanner.resolver.redactor.redact(value)))
 
 
 def may_attach(other: ResourceState, record: ResourceState) -> bool:

@@ -1,0 +1,182 @@
+"""Decides whether one finding of an earlier scan has ended.
+
+`before` and `now` have digests of the sources of its expected value, from its last report and from this scan.
+A difference between them shows a deploy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.evidence import Observation
+from driftwarden.core.findings import Suppression
+from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
+from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.hashing import SecretHasher
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.open_findings.ends import (
+    describe_end,
+    end_unread,
+    end_without_value,
+    is_reattached,
+)
+from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
+from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
+from driftwarden.scan.snapshots.open_findings.live_values import (
+    LiveValue,
+    check_live_value,
+    hash_live_value,
+    is_restored,
+)
+from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
+
+_UNDONE: Final = FindingEnd(FindingState.RESOLVED, "the edit was undone")
+
+
+@dataclass(frozen=True)
+class FindingDecision:
+    """What a scan does with an earlier finding. At most one field is set.
+
+    Attributes:
+        end: How it ended.
+        retained: The difference that keeps it open, although the comparison no longer reports it.
+    """
+
+    end: FindingEnd | None = None
+    retained: Difference | None = None
+
+
+_NO_CHANGE: Final = FindingDecision()
+
+
+@dataclass(frozen=True, kw_only=True)
+class FindingDecider:
+    """Decides about the findings of one stack."""
+
+    scanner: ResourceScanner
+    hasher: SecretHasher
+    expectations: ExpectationBuilder
+    evidence: EvidenceBuilder
+    rater: DifferenceRater
+    is_snapshot_unreadable: bool
+
+    def decide(
+        self, result: ResourceScanResult, finding: TrackedFinding, differences: Sequence[Difference]
+    ) -> FindingDecision:
+        """Decide about a finding, given the `differences` that this scan has at its path."""
+        if result.live is None:
+            return FindingDecision(end=end_unread(finding, result.resource.outcome))
+
+        if reported_paths := [item.path for item in differences if not item.suppression]:
+            if self._is_removed_element(result, finding, reported_paths):
+                return FindingDecision(end=_UNDONE)
+            return _NO_CHANGE
+
+        suppressions = [item.suppression for item in differences if item.suppression]
+        return self._decide_unreported(result, finding, suppressions)
+
+    def _decide_unreported(
+        self, result: ResourceScanResult, finding: TrackedFinding, suppressions: Sequence[Suppression]
+    ) -> FindingDecision:
+        # 1. The deleted resource exists again, or undeclared values are now ignored.
+        now = self.expectations.build(result, parse_path(finding.path))
+        before = finding.evidence.expectation or now
+        if end := end_without_value(finding, before, now):
+            return FindingDecision(end=end)
+
+        # 2. A request failed, so the live value cannot be judged.
+        live = self._read_live_value(result, finding, has_attachments=bool(now.attachments))
+        if live is None:
+            return _NO_CHANGE
+
+        # 3. The comparison had a known value to compare with, or the finding needs no such proof.
+        case = UnreportedFinding(
+            finding=finding, live=live, before=before, now=now, result=result, scanner=self.scanner
+        )
+        was_seen_only_during_deploy = not finding.is_confirmed
+        if suppressions or was_seen_only_during_deploy or case.is_renumbered or case.is_explained():
+            return FindingDecision(end=describe_end(case, suppressions))
+
+        # 4. Nothing shows which value was deployed.
+        if end := self.find_end_by_live_change(result, finding, live):
+            return FindingDecision(end=end)
+        return FindingDecision(retained=self._retain(case))
+
+    def find_end_by_live_change(
+        self, result: ResourceScanResult, finding: TrackedFinding, live: LiveValue
+    ) -> FindingEnd | None:
+        """Return the end of a finding whose expected value is unknown, or None if it stays open.
+
+        It ends only if its live value has certainly changed, in one of two ways:
+
+        - The value is gone, or is the one that was expected when the finding was reported.
+        - A deploy can have written the new value, and that value is not critical.
+        """
+        if not live.is_changed:
+            return None
+        now = self.expectations.build(result, parse_path(finding.path))
+        before = finding.evidence.expectation or now
+        if live.path == (CODE_HASH,):
+            is_deployed = now.declared != before.declared  # Only a deploy of other code explains other code.
+        else:
+            is_deployed = now.is_deployed_since(before)
+
+        seen = finding.evidence.observation or Observation()
+        live_hash = hash_live_value(self.hasher, result.record, live.path, live.value)
+        if live.value is ABSENT or is_restored(seen, live, live_hash):
+            is_updated = now.is_updated_since(before) or now.declared != before.declared
+            if is_deployed and (is_updated or is_reattached(before, now, live)):
+                return FindingEnd(FindingState.OVERWRITTEN)
+            return _UNDONE
+        if is_deployed and not self.rater.is_critical(result, Difference(path=live.path, live=live.value)):
+            return FindingEnd(FindingState.OVERWRITTEN)
+        return None
+
+    def _is_removed_element(
+        self, result: ResourceScanResult, finding: TrackedFinding, paths: list[Path]
+    ) -> bool:
+        """Return whether the finding's element is gone, and only the list around it is reported."""
+        if any(len(path) >= len(parse_path(finding.path)) for path in paths):
+            return False
+        live = check_live_value(result, finding, self.hasher)
+        return bool(live.is_changed) and live.value is ABSENT
+
+    def _read_live_value(
+        self, result: ResourceScanResult, finding: TrackedFinding, *, has_attachments: bool
+    ) -> LiveValue | None:
+        """Return the live value, or None if judging it needs a request that failed."""
+        live = check_live_value(result, finding, self.hasher)
+        if live.value is ABSENT and live.is_changed and has_attachments:
+            # A role's reader omits the inline policies that other resources of the stack declare. So read
+            # again without those resources, to see whether the value is really gone.
+            result = scan_without(self.scanner, result.record, lambda _: True)
+            live = check_live_value(result, finding, self.hasher)
+
+        if result.live is None:
+            return None
+        if live.value is UNKNOWN and any(
+            gap.fixable and gap.hides(live.path) for gap in result.resource.gaps
+        ):
+            return None
+        if live.is_changed and finding.evidence.from_snapshot and self.is_snapshot_unreadable:
+            return None
+        return live
+
+    def _retain(self, case: UnreportedFinding) -> Difference:
+        """Return the difference of a finding that stays open. Only a changed value is rated again."""
+        finding = case.finding
+        if case.live.is_changed:
+            severity = self.rater.rate(case.result, Difference(path=case.live.path, live=case.live.value))
+        else:
+            seen = finding.evidence.observation or Observation()
+            level = seen.built_in_level or finding.level
+            reason = finding.assessment.reason.split("; ")[0]  # It ends with notes, which are added again.
+            severity = Severity(level=level, reason=reason, rule=finding.assessment.rule)
+        return self.evidence.build_retained(case, severity)
