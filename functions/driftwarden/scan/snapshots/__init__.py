@@ -6,9 +6,8 @@ the undeclared values that the resource had after its last deploy.
 The scanner enters through `store.py`. The command and the gate use `reader.py`, which saves nothing. Both
 load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` for each resource:
 
-1. Decide what to expect (`expectation.py`). After a deploy, take a new capture (`deployments.py`), but keep
-   the earlier values that the deploy does not explain (`deployment_change.py`, `redeclared.py`,
-   `absorbed.py`).
+1. Decide what to expect (`expected_values.py`). After a deploy, take a new capture (`deployments.py`), but
+   keep the earlier values that the deploy does not explain (`deployment_change.py`, `absorbed.py`).
 2. Compare (`read_comparison.py`) the undeclared values with the capture (`capture_comparison.py`), and the
    values that we cannot resolve with their hashes (`unresolved.py`, `hidden_policies.py`).
 3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left

@@ -6,8 +6,6 @@ checks the code of all functions together, and then runs `_finish` for each reso
 
 Terms:
     capture: The undeclared values that the resource had after its last deploy (`deployment.observed`).
-    acceptance: An operator's approval of an edit, which suppresses its finding.
-    open finding: A finding of an earlier scan that is not resolved yet.
     side effect: An undeclared value that a deploy changed. It is suppressed at first, and enters the capture
         once CloudTrail confirms that nobody else wrote.
 """
@@ -17,10 +15,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import Outcome, ResourceState
+from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.history import FindingHistory
@@ -30,33 +28,24 @@ from driftwarden.scan.resource.result import ResourceScanResult, describe_intern
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import iter_ended
 from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
-from driftwarden.scan.snapshots.deployments import (
-    identify_resource,
-    replace_captured,
-)
-from driftwarden.scan.snapshots.document import (
-    DeploymentSnapshot,
-    ResourceSnapshot,
-)
-from driftwarden.scan.snapshots.expectation import Expectation, ExpectationBuilder, create_snapshot
+from driftwarden.scan.snapshots.deployments import identify_resource, replace_captured
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
-from driftwarden.scan.snapshots.side_effect_filter import (
-    SeparatedSideEffects,
-    SideEffectFilter,
-)
-from driftwarden.scan.snapshots.updates import (
-    forget_values,
-    record_code,
-)
+from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
+from driftwarden.scan.snapshots.updates import forget_values, record_code, record_ended_acceptances
 
 if TYPE_CHECKING:
     from driftwarden.scan.cloudtrail.event_history import EventHistory
 
 
-ResourceDiff: TypeAlias = tuple[ResourceScanResult, ResourceSnapshot | None]
-"""A result with the changes since the snapshot, and the snapshot to store, if any."""
+class ResourceDiff(NamedTuple):
+    """A result with the changes since the snapshot, and the snapshot to store, if any."""
+
+    result: ResourceScanResult
+    snapshot: ResourceSnapshot | None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +54,6 @@ class SnapshotDiffer:
 
     The side effects of a deployment count as drift unless `history` and `events` are set.
     `findings` has those of earlier scans.
-    `is_scanner` means that the caller stores the new snapshots. The CLI and the gate only read them.
     """
 
     scanner: ResourceScanner
@@ -74,28 +62,63 @@ class SnapshotDiffer:
     findings: OpenFindingChecker
     history: FindingHistory | None = None
     events: EventHistory | None = None
-    is_scanner: bool = False
+    saves_snapshots: bool = False
 
     def diff_all(
         self, results: Sequence[ResourceScanResult], stored: Mapping[str, ResourceSnapshot]
     ) -> list[ResourceDiff]:
         """Apply `diff` to each result, and check the functions' code. `stored` is keyed by logical id."""
         diffs = [_run_step(self.diff, result, stored.get(result.record.logical_id)) for result in results]
+        verified = self._verify_code(diffs, stored)
 
+        finished = []
+        for result, diff in zip(verified, diffs, strict=True):
+            finish = partial(self._finish, snapshot=diff.snapshot)
+            finished.append(_run_step(finish, result, stored.get(result.record.logical_id)))
+        return finished
+
+    def diff(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
+        """Return the result with the changes since the snapshot, and the snapshot to store.
+
+        `stored` is never modified, and is returned if this read must not replace it. Values stay as
+        captured, so a change is reported for as long as it persists.
+        """
+        if result.resolved_baseline is None:  # Nothing was compared.
+            return self._diff_unread(result, stored)
+        record = self.scanner.state.records[result.record.logical_id]
+        encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
+        expected = ExpectedValuesBuilder(self.scanner, self.findings, self.now).build(result, stored, encoder)
+
+        comparison = ReadComparison(result, expected, self.scanner, self.findings)
+        if comparison.needs_rescan():
+            rescanned = self.scanner.scan_resource(expected.record)
+            if rescanned.live is None:
+                return ResourceDiff(rescanned, stored)
+            comparison = ReadComparison(rescanned, expected, self.scanner, self.findings)
+
+        earlier = _get_deployment(stored)
+        compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
+        if not self._is_deployed_as_declared(record):
+            # The deploy is running or has failed, so these values must not become expected.
+            return ResourceDiff(compared.result, stored or create_snapshot(self.now))
+
+        was_deployed = earlier is not None and earlier.state_etag != self.scanner.state.origin.etag
+        separated = self._side_effect_filter.separate(
+            compared.result, expected.snapshot.side_effects, encoder, was_deployed=was_deployed
+        )
+        return ResourceDiff(separated.result, _build_next_snapshot(expected, compared, separated))
+
+    def _verify_code(
+        self, diffs: Sequence[ResourceDiff], stored: Mapping[str, ResourceSnapshot]
+    ) -> list[ResourceScanResult]:
         watched_functions = set()
         for result, new in diffs:
             old = stored.get(result.record.logical_id)
-            seen_by_next_scan = new if self.is_scanner else old
+            seen_by_next_scan = new if self.saves_snapshots else old
             if self._watches_code(result, seen_by_next_scan):
                 watched_functions.add(result.record.logical_id)
         checks = {name: snapshot.code for name, snapshot in stored.items()}
-        verified = verify_code(self.scanner, [result for result, _ in diffs], checks, watched_functions)
-
-        finished = []
-        for result, (_, new) in zip(verified, diffs, strict=True):
-            finish = partial(self._finish, snapshot=new)
-            finished.append(_run_step(finish, result, stored.get(result.record.logical_id)))
-        return finished
+        return verify_code(self.scanner, [diff.result for diff in diffs], checks, watched_functions)
 
     def _watches_code(self, result: ResourceScanResult, snapshot: ResourceSnapshot | None) -> bool:
         """Return whether the snapshot has the live code's hash, or shows a change that counts as drift."""
@@ -114,72 +137,35 @@ class SnapshotDiffer:
         without_failure_effects = exclude_failure_effects(self.scanner, result, stored, open_paths)
         checked, retained_paths = self.findings.check(without_failure_effects)
         if snapshot is None:
-            return checked, None
+            return ResourceDiff(checked, None)
 
-        next_snapshot = forget_values(snapshot, retained_paths, checked.record)
-        if checked.code_check:
-            next_snapshot = record_code(next_snapshot, checked.code_check)
-        result_with_ended, snapshot_with_ended = self._end_acceptances(checked, next_snapshot)
-        return self._record_correct_values(result_with_ended, stored, snapshot_with_ended)
+        next_snapshot = self._complete_snapshot(snapshot, checked, retained_paths)
+        if next_snapshot.deployment:
+            checked = replace(
+                checked, ended_acceptances=frozenset(next_snapshot.deployment.ended_acceptances)
+            )
+        if self.saves_snapshots and checked.resolved_baseline:
+            checked = mark_correct_values(checked, stored, self.scanner.state)
+        return ResourceDiff(checked, next_snapshot)
 
-    def _record_correct_values(
-        self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot
-    ) -> ResourceDiff:
-        """Store digests of the values without drift, and mark the result with those of the earlier scan."""
-        if not (self.is_scanner and result.resolved_baseline):
-            return result, snapshot
+    def _complete_snapshot(
+        self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[Path]
+    ) -> ResourceSnapshot:
+        """Record the code check and, outside a deploy, the ended acceptances and the values without drift."""
+        state = self.scanner.state
+        snapshot = forget_values(snapshot, retained_paths, result.record)
+        if result.code_check:
+            snapshot = record_code(snapshot, result.code_check)
+        if not state.is_stable:
+            return snapshot
 
-        if self.scanner.state.is_stable:
+        if result.live is not None and self.scanner.policy.undeclared != "ignore":
+            snapshot = record_ended_acceptances(snapshot, iter_ended(state, result))
+        if self.saves_snapshots and result.resolved_baseline:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
             digests = digest_correct_values(result, encoder, self.scanner.context)
             snapshot = snapshot.model_copy(update={"correct_values": digests})
-        return mark_correct_values(result, stored, self.scanner.state), snapshot
-
-    def _end_acceptances(
-        self, result: ResourceScanResult, snapshot: ResourceSnapshot
-    ) -> tuple[ResourceScanResult, ResourceSnapshot]:
-        """Scanners cannot edit the acceptances, so the snapshot records which ones ended."""
-        if not snapshot.deployment:
-            return result, snapshot
-
-        ended = snapshot.deployment.ended_acceptances
-        sees_all_changes = self.scanner.state.is_stable and self.scanner.policy.undeclared != "ignore"
-        if result.live is not None and sees_all_changes:
-            ended = tuple(dict.fromkeys((*ended, *iter_ended(self.scanner.state, result))))
-        deployment = snapshot.deployment.model_copy(update={"ended_acceptances": ended})
-        next_snapshot = snapshot.model_copy(update={"deployment": deployment})
-        return replace(result, ended_acceptances=frozenset(ended)), next_snapshot
-
-    def diff(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
-        """Return the result with the changes since the snapshot, and the snapshot to store.
-
-        `stored` is never modified, and is returned if this read must not replace it. Values stay as
-        captured, so a change is reported for as long as it persists.
-        """
-        if result.resolved_baseline is None:  # Nothing was compared.
-            return self._diff_unread(result, stored)
-        record = self.scanner.state.records[result.record.logical_id]
-        encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
-        expectation = ExpectationBuilder(self.scanner, self.findings, self.now).build(result, stored, encoder)
-
-        comparison = ReadComparison(result, expectation, self.scanner, self.findings)
-        if comparison.needs_rescan():
-            rescanned = self.scanner.scan_resource(expectation.record)
-            if rescanned.live is None:
-                return rescanned, stored
-            comparison = ReadComparison(rescanned, expectation, self.scanner, self.findings)
-
-        earlier = _get_deployment(stored)
-        compared = comparison.compare(earlier, self.now, is_scanner=self.is_scanner)
-        if not self._is_deployed_as_declared(record):
-            # The deploy is running or has failed, so these values must not become expected.
-            return compared.result, stored or create_snapshot(self.now)
-
-        was_deployed = earlier is not None and earlier.state_etag != self.scanner.state.origin.etag
-        separated = self._side_effect_filter.separate(
-            compared.result, expectation.snapshot.side_effects, encoder, was_deployed=was_deployed
-        )
-        return separated.result, _build_next_snapshot(expectation, compared, separated)
+        return snapshot
 
     @cached_property
     def _side_effect_filter(self) -> SideEffectFilter:
@@ -200,26 +186,26 @@ class SnapshotDiffer:
         record = result.record
         outcome = result.resource.outcome
         if record.is_located_by_output:
-            return result, stored  # The earlier scan may have used another output.
+            return ResourceDiff(result, stored)  # The earlier scan may have used another output.
         old = _get_deployment(stored)
         is_uncertain = outcome is Outcome.NOT_SUPPORTED and not record.id_verified
         if is_uncertain and old and old.identity == identify_resource(record, self.scanner.state.origin):
-            return self.scanner.scan_resource(replace(record, id_verified=True)), stored
+            return ResourceDiff(self.scanner.scan_resource(replace(record, id_verified=True)), stored)
         # After a failed update, the template can name a resource that does not exist yet.
         if outcome is Outcome.DELETED and not self.scanner.state.failed_operation:
-            return result, None
-        return result, stored
+            return ResourceDiff(result, None)
+        return ResourceDiff(result, stored)
 
 
 def _build_next_snapshot(
-    expectation: Expectation, compared: ComparedRead, separated: SeparatedSideEffects
+    expected: ExpectedValues, compared: ComparedRead, separated: SeparatedSideEffects
 ) -> ResourceSnapshot:
     """Return the snapshot with the new hashes, and with the confirmed side effects in its capture."""
     observed = compared.capture.update_capture()
     for item in separated.confirmed:
-        observed = replace_captured(observed, item.path, item.live, expectation.encoder)
+        observed = replace_captured(observed, item.path, item.live, expected.encoder)
 
-    snapshot = expectation.snapshot
+    snapshot = expected.snapshot
     unresolved = compared.unresolved
     policies = compared.foreign_policies
     if contains_unknown(separated.result.live):  # Some values were not read, so keep their stored hashes.
@@ -227,7 +213,7 @@ def _build_next_snapshot(
         policies = snapshot.foreign_policies | policies
     return snapshot.model_copy(
         update={
-            "deployment": expectation.deployment.model_copy(update={"observed": observed}),
+            "deployment": expected.deployment.model_copy(update={"observed": observed}),
             "side_effects": separated.pending,
             "unresolved": unresolved,
             "foreign_policies": policies,
@@ -252,4 +238,4 @@ def _run_step(
     except DriftwardenError:  # For example, KMS failed, which concerns the whole snapshot.
         raise
     except Exception as error:
-        return describe_internal_error(result.record, error), stored
+        return ResourceDiff(describe_internal_error(result.record, error), stored)

@@ -18,12 +18,8 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.absorbed import mark_absorbed
 from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
-from driftwarden.scan.snapshots.document import (
-    DeploymentSnapshot,
-    ForeignPolicySnapshot,
-    UnresolvedSnapshot,
-)
-from driftwarden.scan.snapshots.expectation import Expectation
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ForeignPolicySnapshot, UnresolvedSnapshot
+from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
@@ -50,23 +46,23 @@ class ReadComparison:
     def __init__(
         self,
         result: ResourceScanResult,
-        expectation: Expectation,
+        expected: ExpectedValues,
         scanner: ResourceScanner,
         findings: OpenFindingChecker,
     ) -> None:
         self._result = result
-        self._expectation = expectation
+        self._expected = expected
         self._scanner = scanner
         self._findings = findings
-        captured = expectation.deployment.observed or {}
+        captured = expected.deployment.observed or {}
         self._capture = CaptureComparison(
-            captured, expectation.record, result, expectation.encoder, scanner.context
+            captured, expected.record, result, expected.encoder, scanner.context
         )
 
     def needs_rescan(self) -> bool:
         """Return whether the result may be outdated, or was compared with the wrong expected values."""
         result = self._result
-        deployment = self._expectation.deployment
+        deployment = self._expected.deployment
         # An outdated batch response must neither report a change nor end an operator's acceptance of one.
         if result.used_prefetch:
             acceptances = list_acceptances(self._scanner.state, result)
@@ -77,22 +73,22 @@ class ReadComparison:
         has_older_schema = deployment.schema_date < get_schema_date()
         if has_older_schema and any(item.source is Source.CAPTURE for item in result.differences):
             return True
-        return self._expectation.is_corrected
+        return self._expected.is_corrected
 
-    def compare(self, earlier: DeploymentSnapshot | None, now: str, *, is_scanner: bool) -> ComparedRead:
+    def compare(self, earlier: DeploymentSnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
         """Compare the hidden values, the capture, and the policies of other stacks.
 
         Args:
             earlier: The deployment as the last scan stored it, if any.
             now: The time of this scan (ISO 8601, UTC).
-            is_scanner: Whether the caller stores the new hashes.
+            saves_snapshots: Whether the caller stores the new hashes.
         """
-        snapshot = self._expectation.snapshot
-        encoder = self._expectation.encoder
+        snapshot = self._expected.snapshot
+        encoder = self._expected.encoder
         tracker = UnresolvedValueTracker(
-            snapshot.unresolved, encoder, now, self._scanner, self._expectation.still_open_paths
+            snapshot.unresolved, encoder, now, self._scanner, self._expected.still_open_paths
         )
-        with_hidden_changes = self._compare_hidden_values(tracker, is_scanner=is_scanner)
+        with_hidden_changes = self._compare_hidden_values(tracker, saves_snapshots=saves_snapshots)
         with_all_changes = self._add_capture_changes(with_hidden_changes)
         with_checked_policies, policies = check_hidden_policies(
             with_all_changes, snapshot.foreign_policies, encoder, self._scanner
@@ -105,22 +101,22 @@ class ReadComparison:
         )
 
     def _compare_hidden_values(
-        self, tracker: UnresolvedValueTracker, *, is_scanner: bool
+        self, tracker: UnresolvedValueTracker, *, saves_snapshots: bool
     ) -> ResourceScanResult:
         """Return the result with the changed hidden values. This fills `tracker` with the hashes to store."""
         result = self._result
         changes = tracker.compare(result)
         resource = result.resource
-        if is_scanner:
+        if saves_snapshots:
             resource = tracker.excuse_unavailable(resource)
         with_hashed_paths = replace(resource, hashed_paths=tuple(tracker.hashed_paths))
         return replace(result, resource=with_hashed_paths, differences=(*result.differences, *changes))
 
     def _add_capture_changes(self, result: ResourceScanResult) -> ResourceScanResult:
         """Mark absorbed edits, and add the changes since the capture that the scan does not report yet."""
-        deployment = self._expectation.deployment
-        encoder = self._expectation.encoder
-        since = self._expectation.snapshot.captured_at
+        deployment = self._expected.deployment
+        encoder = self._expected.encoder
+        since = self._expected.snapshot.captured_at
         open_paths = self._findings.list_open_paths(result)
         differences = [
             mark_absorbed(item, deployment, open_paths, since, encoder) for item in result.differences

@@ -119,7 +119,7 @@ class SnapshotStore:
                 findings=checker,
                 history=history,
                 events=events,
-                is_scanner=True,
+                saves_snapshots=True,
             )
             diffs = differ.diff_all(results, stored)
             secrets = hashes.update(self._loaded_or_empty.secrets, results, lambda: self._key)

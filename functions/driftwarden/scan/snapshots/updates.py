@@ -6,7 +6,7 @@ matches any value. The properties in `record.observed` were captured by cdkd, an
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
@@ -15,10 +15,7 @@ from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.snapshots.deployments import (
-    merge_values,
-    select_paths,
-)
+from driftwarden.scan.snapshots.deployments import merge_values, select_paths
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.secrets.references import MASK
 
@@ -44,6 +41,15 @@ def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapsho
         observed = deployment.observed | {CODE_HASH: check.expected_hash}
         deployment = deployment.model_copy(update={"observed": observed})
     return snapshot.model_copy(update={"code": check, "deployment": deployment})
+
+
+def record_ended_acceptances(snapshot: ResourceSnapshot, ids: Iterable[str]) -> ResourceSnapshot:
+    """Scanners cannot edit the acceptances, so the snapshot records which ones ended."""
+    if not snapshot.deployment:
+        return snapshot
+    ended = tuple(dict.fromkeys((*snapshot.deployment.ended_acceptances, *ids)))
+    deployment = snapshot.deployment.model_copy(update={"ended_acceptances": ended})
+    return snapshot.model_copy(update={"deployment": deployment})
 
 
 def follow_stack_tags(

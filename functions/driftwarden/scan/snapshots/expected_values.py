@@ -27,7 +27,7 @@ from driftwarden.scan.snapshots.updates import follow_stack_tags, update_read_fo
 
 
 @dataclass(frozen=True, kw_only=True)
-class Expectation:
+class ExpectedValues:
     """What a read of one resource is compared with.
 
     Attributes:
@@ -48,8 +48,8 @@ class Expectation:
 
 
 @dataclass(frozen=True)
-class ExpectationBuilder:
-    """Builds expectations for one stack. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
+class ExpectedValuesBuilder:
+    """Works on one stack. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
 
     scanner: ResourceScanner
     findings: OpenFindingChecker
@@ -57,7 +57,7 @@ class ExpectationBuilder:
 
     def build(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, encoder: ValueEncoder
-    ) -> Expectation:
+    ) -> ExpectedValues:
         """Return what to expect of a resource that was read. `stored` is None if it has no snapshot yet."""
         record = encoder.record
         snapshot, deployment = self._follow_deployment(stored, result, encoder)
@@ -68,7 +68,7 @@ class ExpectationBuilder:
         absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
         restored_record = restore_absorbed(deployment, absorbed, result, encoder)
         snapshot_with_tags, corrected_record = follow_stack_tags(snapshot, restored_record, result.live or {})
-        return Expectation(
+        return ExpectedValues(
             snapshot=snapshot_with_tags,
             deployment=deployment,
             record=replace(corrected_record, schema_date=deployment.schema_date),
