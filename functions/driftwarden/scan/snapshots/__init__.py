@@ -9,7 +9,7 @@ load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` fo
 1. Decide what to expect (`expected_values.py`). After a deploy, take a new capture (`deployments.py`), but
    keep the earlier values that the deploy does not explain (`deployment_change.py`, `absorbed.py`).
 2. Compare (`read_comparison.py`) the undeclared values with the capture (`capture_comparison.py`), and the
-   values that we cannot resolve with their hashes (`unresolved.py`, `hidden_policies.py`).
+   values that we cannot resolve with their hashes (`hidden_changes.py`, `hidden_policies.py`).
 3. Set aside what a deploy changed (`side_effect_filter.py`, `side_effects.py`), or a failed one left
    (`failed_stacks.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).

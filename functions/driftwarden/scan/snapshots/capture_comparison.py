@@ -117,7 +117,7 @@ class CaptureComparison:
     def iter_changes(self) -> Iterator[Difference]:
         """Yield the differences from the capture. Their values are in the stored form."""
         differing = iter_differing_paths(self._expected, self._current, ())
-        # `UnresolvedValueTracker` follows a value that became unknown, as when its S3 object expired.
+        # `find_hidden_changes` follows a value that became unknown, as when its S3 object expired.
         paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
         if not paths:
             return

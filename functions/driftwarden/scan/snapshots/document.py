@@ -126,7 +126,7 @@ class ResourceSnapshot(ExtensibleModel):
     Attributes:
         captured_at: When the resource was first read (ISO 8601, UTC).
         values: Always empty. The command of release 0.5.0 rejects a snapshot without this field.
-        unresolved: The hashes of hidden values (see `unresolved.py`), by the digest of their path.
+        unresolved: The hashes of hidden values (see `hidden_changes.py`), by the digest of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
         correct_values: Digests of the live values without a finding (see `correct_values.py`), if recorded.

@@ -1,7 +1,7 @@
 """Finds the live values at the paths whose declared value is hidden from us.
 
 For example, an environment variable that comes from a NoEcho parameter is declared as UNKNOWN. This module
-pairs it with the live variable, so that `unresolved.py` can hash that and notice a later edit.
+pairs it with the live variable, so that `hidden_changes.py` can hash that and notice a later edit.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ class HiddenValue(NamedTuple):
 
     Attributes:
         change: Both values. The expected one contains UNKNOWN.
-        matched: The live scalars in the fields that are unknown.
-        parts: Those that no known element of the same list declares, such as another policy statement.
+        scalars: The live scalars in the fields that are unknown.
+        undeclared_scalars: Those that no known element of the same list declares.
 
-    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `matched` is both and `parts` is "b".
+    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is both and `undeclared_scalars` is "b".
     """
 
     change: Difference
-    matched: list[str]
-    parts: list[str]
+    scalars: list[str]
+    undeclared_scalars: list[str]
 
 
 def index_hidden_values(

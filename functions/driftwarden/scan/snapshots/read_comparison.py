@@ -20,9 +20,10 @@ from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ForeignPolicySnapshot, UnresolvedSnapshot
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
+from driftwarden.scan.snapshots.hidden_changes import HiddenChanges, excuse_unavailable, find_hidden_changes
+from driftwarden.scan.snapshots.hidden_hashes import HashChecker
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.unresolved import UnresolvedValueTracker
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,10 +86,14 @@ class ReadComparison:
         """
         snapshot = self._expected.snapshot
         encoder = self._expected.encoder
-        tracker = UnresolvedValueTracker(
-            snapshot.unresolved, encoder, now, self._scanner, self._expected.still_open_paths
+        checker = HashChecker(
+            encoder=encoder,
+            scanner=self._scanner,
+            open_finding_paths=self._expected.still_open_paths,
+            now=now,
         )
-        with_hidden_changes = self._compare_hidden_values(tracker, saves_snapshots=saves_snapshots)
+        hidden = find_hidden_changes(self._result, snapshot.unresolved, checker)
+        with_hidden_changes = self._add_hidden_changes(hidden, saves_snapshots=saves_snapshots)
         with_all_changes = self._add_capture_changes(with_hidden_changes)
         with_checked_policies, policies = check_hidden_policies(
             with_all_changes, snapshot.foreign_policies, encoder, self._scanner
@@ -96,21 +101,16 @@ class ReadComparison:
         return ComparedRead(
             result=self._add_decisions(with_checked_policies, earlier),
             capture=self._capture,
-            unresolved=tracker.entries,
+            unresolved=hidden.entries,
             foreign_policies=policies,
         )
 
-    def _compare_hidden_values(
-        self, tracker: UnresolvedValueTracker, *, saves_snapshots: bool
-    ) -> ResourceScanResult:
-        """Return the result with the changed hidden values. This fills `tracker` with the hashes to store."""
+    def _add_hidden_changes(self, hidden: HiddenChanges, *, saves_snapshots: bool) -> ResourceScanResult:
         result = self._result
-        changes = tracker.compare(result)
-        resource = result.resource
+        resource = replace(result.resource, hashed_paths=tuple(hidden.hashed_paths))
         if saves_snapshots:
-            resource = tracker.excuse_unavailable(resource)
-        with_hashed_paths = replace(resource, hashed_paths=tuple(tracker.hashed_paths))
-        return replace(result, resource=with_hashed_paths, differences=(*result.differences, *changes))
+            resource = excuse_unavailable(resource, self._expected.encoder.baseline, hidden)
+        return replace(result, resource=resource, differences=(*result.differences, *hidden.differences))
 
     def _add_capture_changes(self, result: ResourceScanResult) -> ResourceScanResult:
         """Mark absorbed edits, and add the changes since the capture that the scan does not report yet."""

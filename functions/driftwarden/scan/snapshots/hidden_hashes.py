@@ -1,0 +1,184 @@
+"""Compares one hidden value, such as that of a NoEcho parameter, with the hash that an earlier scan stored.
+
+The first value that a scan reads is expected. Another one becomes expected only after a deploy that updated
+the resource, and only if it is not critical and not the value of an open finding.
+
+For example, three scans read A, B and B. The stored entry keeps the hash of A as `expected`, and has that of
+B as `last_seen`. B stays a finding even after a deploy, because it was live before. A value C that first
+appears after an update of the resource becomes expected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from driftwarden.compare.elements import get_element
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Source
+from driftwarden.core.model import Path
+from driftwarden.core.property_paths import overlaps
+from driftwarden.resources.registry import get_read_formats
+from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.document import UnresolvedSnapshot
+from driftwarden.scan.snapshots.hidden_values import HiddenValue
+from driftwarden.secrets import MASK
+from driftwarden.secrets.digests import digest_declaration, digest_revision
+
+
+@dataclass(frozen=True, kw_only=True)
+class HashCheck:
+    """The outcome for one value.
+
+    Attributes:
+        entry: What to store in place of the earlier entry, if anything.
+        difference: Set if the value is not the expected one.
+    """
+
+    entry: UnresolvedSnapshot | None = None
+    difference: Difference | None = None
+    is_hashable: bool = True
+    used_earlier_hash: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class HashChecker:
+    """Checks the hidden values of the resource `encoder.record`. `now` is ISO 8601, UTC."""
+
+    encoder: ValueEncoder
+    scanner: ResourceScanner
+    open_finding_paths: Sequence[Path]
+    now: str
+
+    def check(
+        self,
+        value: HiddenValue,
+        old: UnresolvedSnapshot | None,
+        result: ResourceScanResult,
+        *,
+        was_compared_with_template: bool,
+    ) -> HashCheck:
+        """Compare a value with its `old` entry, or record it as the expected one."""
+        if old is None:
+            return self._record_as_expected(value)
+        is_changed = not self._matches(old.expected, value)
+        if is_changed and (was_compared_with_template or self._is_change_explained(old, value, result)):
+            return self._record_as_expected(value)
+        return self._compare(old, value)
+
+    def carry_over(self, old: UnresolvedSnapshot) -> UnresolvedSnapshot:
+        """Keep an uncompared hash. Update its revision, so that a past deploy explains no later value."""
+        return old.model_copy(update={"revision": self._revision})
+
+    def _is_change_explained(
+        self, old: UnresolvedSnapshot, value: HiddenValue, result: ResourceScanResult
+    ) -> bool:
+        """Return whether an upgrade of Driftwarden or a deploy explains why the hash differs."""
+        path = value.change.path
+        had_drifted = old.expected != old.last_seen
+        if old.read_format != self._sum_read_formats(path) and not had_drifted:
+            return True
+        # A value that was already reported stays an edit, even after a deploy.
+        if self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths):
+            return False
+        # cdkd's `deployed_at` changes with any deploy of the stack, but `revision` only with this resource.
+        is_updated = old.deployed_at != self._deployed_at and old.revision != self._revision
+        return is_updated and not DifferenceRater(self.scanner).is_critical(result, value.change)
+
+    def _record_as_expected(self, value: HiddenValue) -> HashCheck:
+        path = value.change.path
+        live_hash = self.encoder.hash(
+            value.undeclared_scalars, is_secret=self.encoder.is_secret(path, value.change.live)
+        )
+        if live_hash is None:  # A secret cannot be hashed without a key.
+            return HashCheck(is_hashable=False)
+        if overlaps(path, self.open_finding_paths):
+            return HashCheck()  # The value is a reported edit, so it must not become the expected one.
+        return HashCheck(entry=self._build_entry(path, live_hash, since=self.now))
+
+    def _compare(self, old: UnresolvedSnapshot, value: HiddenValue) -> HashCheck:
+        is_secret = self._is_secret(old, value)
+        live_hash = self.encoder.hash(value.undeclared_scalars, is_secret=is_secret)
+        if live_hash is None:
+            return HashCheck(is_hashable=False)
+        entry = self._build_entry(value.change.path, live_hash, since=old.since)
+        if self._matches(old.expected, value):
+            return HashCheck(entry=entry, used_earlier_hash=True)
+
+        may_be_deployed = old.is_unverified or old.deployed_at != self._deployed_at
+        drifted = entry.model_copy(
+            update={
+                "expected": old.expected,
+                "declaration": old.declaration,
+                "is_unverified": may_be_deployed,
+            }
+        )
+        difference = self._build_difference(value, drifted)
+        if is_secret:
+            difference = replace(
+                difference, expected=MASK, live=self.encoder.hash(value.scalars, is_secret=True)
+            )
+        return HashCheck(entry=drifted, difference=difference, used_earlier_hash=True)
+
+    def _is_secret(self, old: UnresolvedSnapshot, value: HiddenValue) -> bool:
+        path = value.change.path
+        encoder = self.encoder
+        if not is_keyed(old.expected) and old.declaration == self._digest_declaration(path):
+            # A reference that cannot be resolved counts as a secret, but this one was known to be none.
+            encoder = replace(encoder, baseline=replace(encoder.baseline, mask=None))
+        return encoder.is_secret(path, value.change.live)
+
+    def _build_entry(self, path: Path, live_hash: str, since: str) -> UnresolvedSnapshot:
+        return UnresolvedSnapshot(
+            expected=live_hash,
+            last_seen=live_hash,
+            since=since,
+            declaration=self._digest_declaration(path),
+            deployed_at=self._deployed_at,
+            revision=self._revision,
+            is_unverified=False,
+            read_format=self._sum_read_formats(path),
+        )
+
+    def _build_difference(self, value: HiddenValue, entry: UnresolvedSnapshot) -> Difference:
+        path = value.change.path
+        declared = get_element(self.encoder.record.resource_type, self.encoder.baseline.display_values, path)
+        return Difference(
+            path=path,
+            expected=declared,
+            live=value.change.live,
+            source=Source.SNAPSHOT,
+            since=entry.since,
+            revertible=False,
+            is_unverified=entry.is_unverified,
+            unhashed=value.change,
+        )
+
+    def _matches(self, stored_hash: str, value: HiddenValue) -> bool:
+        """Return whether a stored hash is that of the live value.
+
+        A template can later declare one of the scalars that were hashed, so also try them all.
+        """
+        return any(
+            self.encoder.may_match(stored_hash, texts) for texts in (value.undeclared_scalars, value.scalars)
+        )
+
+    def _digest_declaration(self, path: Path) -> str:
+        record = self.encoder.record
+        return digest_declaration(record.without_lookups or record, path)
+
+    def _sum_read_formats(self, path: Path) -> int:
+        """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
+        return sum(n for name, n in get_read_formats(self.encoder.record).items() if name in (path[0], "*"))
+
+    @cached_property
+    def _revision(self) -> str:
+        return digest_revision(self.encoder.record)
+
+    @property
+    def _deployed_at(self) -> str:
+        return str(self.encoder.record.deployed_at or self.scanner.state.origin.etag)
