@@ -14,13 +14,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
+from driftwarden.compare.elements import get_element
 from driftwarden.compare.kms import is_resolved_alias
 from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.core.property_paths import (
-    get_value,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
+from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -124,3 +123,13 @@ def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) ->
 def is_object_list(value: Any) -> bool:
     """Return whether a value is a list with at least one object."""
     return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
+
+
+def is_captured_by_scanner(record: ResourceState, path: Path) -> bool:
+    """Return whether the scanner, rather than cdkd, captures a path."""
+    return path[0] not in (record.observed or ())
+
+
+def is_declared(record: ResourceState, path: Path) -> bool:
+    """Return whether the template has a value or a list element at a path."""
+    return get_element(record.resource_type, record.properties, path) is not ABSENT

@@ -23,7 +23,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceSt
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.capture import get_template_values, read_capture
+from driftwarden.scan.snapshots.capture import get_template_values, is_captured_by_scanner, read_capture
 from driftwarden.scan.snapshots.capture_merge import CaptureMerger
 from driftwarden.secrets import MASK
 
@@ -110,7 +110,7 @@ class CaptureComparison:
         path: Path = self._result.mask_path(item.parent or item)
         while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
             path = path[:-1]
-        if not path or path[0] in (self._record.observed or ()):
+        if not path or not is_captured_by_scanner(self._record, path):
             return values
 
         stored = get_value(self._stored, path)

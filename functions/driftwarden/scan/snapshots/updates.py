@@ -15,6 +15,7 @@ from driftwarden.core.model import Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.snapshots.capture import is_captured_by_scanner
 from driftwarden.scan.snapshots.deployments import merge_values, select_paths
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.secrets.references import MASK
@@ -28,7 +29,7 @@ def forget_values(
         return snapshot
     observed = snapshot.deployment.observed
     for path in paths:
-        if path[0] not in (record.observed or ()) and isinstance(get_value(observed, path[:-1]), Mapping):
+        if is_captured_by_scanner(record, path) and isinstance(get_value(observed, path[:-1]), Mapping):
             observed = replace_value(observed, path, MASK)
     deployment = snapshot.deployment.model_copy(update={"observed": observed})
     return snapshot.model_copy(update={"deployment": deployment})

@@ -1,0 +1,154 @@
+"""Finds the values that changed across a deploy, although no change to the template explains them.
+
+A capture has the live values after a deploy. cdkd captures some properties in its state (`record.observed`),
+and the scanner the others. `old.observed` and `new.observed` have the undeclared values of both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.type_rules import get_type_rules
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.resources.registry import select_reader
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.snapshots.capture import is_captured_by_scanner, is_declared
+from driftwarden.scan.snapshots.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.template_change import TemplateChange
+from driftwarden.secrets import MASK
+
+
+class EarlierValues(NamedTuple):
+    """The values from before the deploy that stay expected, by path."""
+
+    in_scanner_capture: dict[Path, Any]
+    in_cdkd_capture: dict[Path, Any]
+
+
+class UnexplainedValueFinder:
+    """Compares the captures of the resource `encoder.record` from before and after a deploy."""
+
+    def __init__(
+        self,
+        old: DeploymentSnapshot,
+        new: DeploymentSnapshot,
+        template: TemplateChange,
+        open_finding_paths: Sequence[Path],
+        encoder: ValueEncoder,
+    ) -> None:
+        self._old = old
+        self._new = new
+        self._template = template
+        self._open_paths = open_finding_paths
+        self._encoder = encoder
+        self._record = encoder.record
+
+    def find(self, template_paths: Sequence[Path], context: ComparisonContext) -> EarlierValues:
+        """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
+        differing = self._list_differing()
+        scanner_paths = [path for path in differing if is_captured_by_scanner(self._record, path)]
+        cdkd_paths = [path for path in differing if not is_captured_by_scanner(self._record, path)]
+        cdkd_paths += self._list_removed()
+
+        scanner_values = dict(self._iter_unexplained(scanner_paths))
+        cdkd_values = dict(
+            self._iter_unexplained(path for path in cdkd_paths if not overlaps(path, template_paths))
+        )
+        return EarlierValues(scanner_values, self._drop_equivalent(cdkd_values, context))
+
+    def _list_differing(self) -> list[Path]:
+        """List the paths at which the two captures differ."""
+        old = self._old.observed
+        new = self._new.observed
+        paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
+        if self._old.captured_by == self._new.captured_by:
+            return paths
+
+        # One capture is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
+        # the paths that both read alike, and those of open findings.
+        props = select_reader(self._record).properties
+        converted = {name for name, prop in props.items() if prop.convert_uncaptured}
+        comparable = []
+        for path in paths:
+            is_in_both = ABSENT not in (get_value(old, path), get_value(new, path))
+            has_same_format = is_in_both and path[0] not in converted and not is_declared(self._record, path)
+            if has_same_format or self._has_open_finding(path):
+                comparable.append(path)
+        return comparable
+
+    def _list_removed(self) -> list[Path]:
+        """List the declared values that cdkd's new capture lacks, if they were captured or reported before.
+
+        Someone may have removed them. The new capture alone would suggest that AWS never returns them.
+        """
+        if self._old.captured_by != "cdkd":
+            return []
+        record = self._record
+        paths = [*self._open_paths, *((name,) for name in self._old.captured_names)]
+        declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
+        return [path for path in declared if get_value(record.baseline, path) is ABSENT]
+
+    def _iter_unexplained(self, paths: Iterable[Path]) -> Iterator[tuple[Path, Any]]:
+        """Yield the earlier value at each of the `paths` that the deploy did not set."""
+        for path in paths:
+            captured = get_value(self._new.observed, path)
+            expected = self._get_earlier_value(path)
+            if self._may_be_set_by_deploy(path):
+                expected = self._template.restore_unchanged_parts(path, expected, captured)
+            if expected != captured:
+                yield path, expected
+
+    def _may_be_set_by_deploy(self, path: Path) -> bool:
+        """Return whether a changed declaration explains a new value at a path.
+
+        For an open finding, a change elsewhere in its property is not enough.
+        """
+        if path[0] not in self._template.changed_properties:
+            return False
+        if not self._has_open_finding(path):
+            return True
+        return path[0] in self._template.overwritten_properties or is_declared(self._record, path)
+
+    def _get_earlier_value(self, path: Path) -> Any:
+        """Return the value that was expected before the deploy: the old capture's, or else the template's."""
+        value = get_value(self._old.observed, path)
+        if value in (ABSENT, MASK):
+            value = self._encoder.encode_value(path, get_value(self._record.properties, path))
+        if value is ABSENT or not value:
+            return value
+        is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
+        if (
+            not is_set_by_other_resources
+            or is_captured_by_scanner(self._record, path)
+            or self._has_open_finding(path)
+        ):
+            return value
+
+        # The deploy may have changed or deleted the resource that attached the earlier value, so expect
+        # only what is still there.
+        captured = get_value(self._new.observed, path)
+        if isinstance(value, list) and isinstance(captured, list):
+            return [item for item in value if item in captured]
+        return captured
+
+    def _drop_equivalent(self, values: Mapping[Path, Any], context: ComparisonContext) -> dict[Path, Any]:
+        """Keep the earlier values that differ in meaning from cdkd's new capture."""
+        if not values:
+            return {}
+        capture = self._record.baseline
+        earlier = capture
+        for path, value in values.items():
+            earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
+        # None tells the comparison that a property was unset, so it does not guess whether it is a default.
+        earlier = {**dict.fromkeys(capture), **earlier}
+        record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
+        result = compare(record, earlier, capture, context)
+        differing = [change.path for change in (*result.changes, *result.undeclared)]
+        return {path: value for path, value in values.items() if overlaps(path, differing)}
+
+    def _has_open_finding(self, path: Path) -> bool:
+        return overlaps(path, self._open_paths)
