@@ -31,6 +31,7 @@ from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
 from driftwarden.findings.edits import Author
+from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher
 from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.evaluate.finding_ids import assign_ids
 from driftwarden.scan.evaluate.identifiers import add_identifiers
@@ -39,7 +40,7 @@ from driftwarden.scan.evaluate.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.acceptances import AcceptanceMatcher, list_acceptances
+from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.secrets.findings import exposes_credential
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)

@@ -36,11 +36,11 @@ from driftwarden.core.model import NotComparedCause, ResourceState, Severity, Se
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.findings.edits import Author
+from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.scan.evaluate.ignore_matching import Candidate, IgnoreMatcher
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.scan.evaluate.rule_log import RuleLog
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.acceptances import AcceptanceMatcher, may_have_lost_attachment
 
 _ANY_BUILT_IN_RULE: Final = ""
 _READ_CAUSES: Final = (

@@ -1,190 +1,19 @@
-"""Match findings against acceptances, and find the acceptances that ended.
+"""Tells which acceptances are in force, and which have ended.
 
-An acceptance is a person's decision to suppress the finding at one path while it has one value. It stores
-that value as reports print it, so a secret is only a mask (`***`). It can also store a keyed hash of the real
-value, which tells one masked value from another.
-
-An addition is a child that no stack declares, such as a subscription of a topic.
+An acceptance is a person's decision to suppress the finding at one path while it has one value.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
-from functools import cached_property
-from typing import Any, Final
+from collections.abc import Iterator
 
-from driftwarden.compare import ComparisonContext
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.child_definitions import matches_definition
-from driftwarden.compare.differ import ResourceDiffer
-from driftwarden.compare.elements import (
-    get_element,
-    get_property,
-    is_list_element,
-    replace_element,
-    unwrap_pair,
-)
+from driftwarden.compare.elements import get_element, unwrap_pair
 from driftwarden.compare.path_index import PathIndex
-from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
-from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, Acceptance, Path, StackState
-from driftwarden.core.policy_copies import add_target, get_target, remove_target
-from driftwarden.core.property_paths import iter_nodes, overlaps
-from driftwarden.core.redacted import get_parent_path
+from driftwarden.core.model import Acceptance, Path, StackState
+from driftwarden.core.policy_copies import add_target
+from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets.findings import strip_fingerprints
-
-_THIS_RESOURCE: Final = ""
-"""A `PathIndex` wants a logical id, but each index here has only one resource."""
-
-
-class AcceptanceMatcher:
-    """Applies the acceptances of one resource."""
-
-    def __init__(
-        self, acceptances: Sequence[Acceptance], result: ResourceScanResult, context: ComparisonContext
-    ) -> None:
-        self._result = result
-        self._context = context
-        self._acceptances = acceptances
-        self._type = result.record.resource_type
-        self._index = PathIndex((_THIS_RESOURCE, item.path, item) for item in acceptances)
-        self._by_hash = {item.hash: item for item in acceptances if item.hash}
-
-    def suppress(self, difference: Difference, finding: Finding) -> Suppression | None:
-        """Return the suppression of a difference whose live value is accepted. `finding` is its redaction."""
-        if difference.target:
-            return self._suppress_copy(difference, finding)
-        if (acceptance := self._find(finding)) is None:
-            return None
-        return Suppression(
-            kind=SuppressionKind.ACCEPTANCE,
-            by=acceptance.accepted_by,
-            at=acceptance.accepted_at,
-            reason=acceptance.reason,
-            expires=acceptance.expires,
-        )
-
-    def _find(self, finding: Finding) -> Acceptance | None:
-        """Return the acceptance that covers a finding's live value. The first case that applies decides."""
-        # 1. If either side is masked, the printed values cannot be compared, but equal hashes prove a match.
-        hash_match = self._by_hash.get(finding.value_hash)
-        if hash_match and (finding.is_masked or has_masked([*hash_match.path, hash_match.value])):
-            return hash_match
-
-        # 2. An addition may have been accepted as part of a property with another name, which the index also
-        # returns. For example, the accepted `Policy` of an event bus covers each statement in it.
-        candidates = list(self._index.find(_THIS_RESOURCE, self._type, finding.path))
-        overlapping = [item for item in candidates if overlaps(item.path, [finding.path])]
-        if finding.kind is Kind.ADDITION and not overlapping:
-            return next((item for item in candidates if _contains_child(item, finding)), None)
-
-        # 3. Compare with the values that were accepted at, above or below the finding's path.
-        if may_have_lost_attachment(finding):
-            # An equal value is not enough for such a finding, so its kind or hash must match too.
-            overlapping = [item for item in overlapping if item.kind == finding.kind or item is hash_match]
-        return self._find_by_value(overlapping, finding)
-
-    def _find_by_value(self, acceptances: list[Acceptance], finding: Finding) -> Acceptance | None:
-        """Return the latest of the acceptances, if together they give the finding's live value."""
-        is_deleted_resource = not finding.path
-        if not acceptances or is_deleted_resource:
-            return None
-
-        latest = max(acceptances, key=lambda item: item.accepted_at)
-        # A mask that was accepted with a hash covers only that value, and `_find` found no equal hash.
-        # Without a hash, it covers any masked value.
-        if finding.is_masked and any(item.hash for item in acceptances):
-            return None
-        if self._is_equivalent(self._get_accepted_value(acceptances, finding), finding):
-            return latest
-        return None
-
-    def _suppress_copy(self, difference: Difference, finding: Finding) -> Suppression | None:
-        """Match the copy of a policy that one of its targets has, such as `role/web`.
-
-        The target is removed from all paths, so that the usual rules apply. An acceptance of release 0.5.0
-        has no target, and covers any copy.
-        """
-        targets = ("", get_target(finding.path))
-        own = [
-            replace(item, path=remove_target(item.path))
-            for item in self._acceptances
-            if get_target(item.path) in targets
-        ]
-        matcher = AcceptanceMatcher(own, self._result, self._context)
-        path = get_parent_path(finding.path)  # The last segment is the target.
-        return matcher.suppress(replace(difference, target=""), replace(finding, path=path))
-
-    def _get_accepted_value(self, acceptances: list[Acceptance], finding: Finding) -> Any:
-        """Return the accepted value at a finding's path.
-
-        A list can be accepted by element and reported as a whole, or the reverse. So if no acceptance has
-        exactly this path, apply them all to the expected value.
-        """
-        if exact := [item for item in acceptances if item.path == finding.path]:
-            return exact[-1].value
-        values = replace_element(self._type, {}, finding.path, _normalize(finding.expected))
-        for item in acceptances:
-            values = replace_element(self._type, values, item.path, try_parse_json(item.value))
-        return get_element(self._type, values, finding.path)
-
-    def _is_equivalent(self, accepted: Any, finding: Finding) -> bool:
-        """Return whether the accepted value means the same as the finding's live value."""
-        accepted = unwrap_pair(accepted)
-        live = unwrap_pair(_normalize(finding.live))
-        if accepted == live:
-            return True
-        if finding.kind is Kind.ADDITION:
-            return self._matches_child(accepted, live, finding.path)
-
-        parent = get_property(self._type, finding.path[:-1])
-        if is_list_element(parent, live):
-            prop = parent.element
-        else:
-            prop = get_property(self._type, finding.path)
-
-        def is_same(first: Any, second: Any) -> bool:
-            # Statements are normalized only as part of their policy.
-            if finding.path[-1] == "Statement" and all(is_policy({"Statement": v}) for v in (first, second)):
-                return self._differ.is_equivalent(parent, {"Statement": first}, {"Statement": second})
-            is_equivalent = self._differ.is_equivalent
-            return is_equivalent(prop, first, second) and is_equivalent(prop, second, first)
-
-        # The differ allows any value in some fields, such as `CodeSha256`. So trust its match only if it can
-        # also tell the live value from the expected one.
-        return is_same(accepted, live) and not is_same(_normalize(finding.expected), live)
-
-    def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
-        """Compare an addition. If its details may be unread, missing fields count as unchanged."""
-        addition = self._result.get_addition(path)
-        if addition and addition.child is None and isinstance(accepted, dict):
-            live = accepted | live
-        return has_masked(accepted) == has_masked(live) and matches_definition(accepted, live)
-
-    @cached_property
-    def _differ(self) -> ResourceDiffer:
-        """A differ that takes the accepted value as complete, so that an added field is a difference."""
-        record = replace(self._result.record, observed={}, template_paths=())
-        return ResourceDiffer.from_record(record, {}, self._context)
-
-
-def may_have_lost_attachment(finding: Finding) -> bool:
-    """Return whether a finding can be the loss of a value that another resource of the stack sets.
-
-    Its live value alone does not identify such a finding. Suppose that a custom resource gives a bucket the
-    trigger A, and someone adds B. The undeclared value is [B]. If A is then deleted, the modified value is
-    also [B].
-    """
-    if finding.kind is not Kind.MODIFIED:
-        return False
-    rules = get_type_rules(finding.resource_type)
-    return overlaps(finding.path, rules.controlled_by) and overlaps(finding.path, rules.owned_by)
 
 
 def list_acceptances(state: StackState, result: ResourceScanResult) -> list[Acceptance]:
@@ -224,7 +53,7 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     for difference in result.differences:
         paths.append(add_target(difference.path, difference.target))
         paths.append(result.mask_path(difference))
-    differing = PathIndex((_THIS_RESOURCE, path, path) for path in paths)
+    differing = PathIndex((record.logical_id, path, path) for path in paths)
     uncompared = [path for path in resource.unknown_paths if not overlaps(path, resource.hashed_paths)]
     for item in acceptances:
         path = item.path
@@ -235,17 +64,5 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
         is_hidden = not has_hash and any(gap.hides(path) for gap in resource.gaps)
         if is_hidden or overlaps(path, uncompared):
             continue  # The value was not compared, so the lack of a difference proves nothing.
-        if not any(differing.find(_THIS_RESOURCE, record.resource_type, path)):
+        if not any(differing.find(record.logical_id, record.resource_type, path)):
             yield item.id
-
-
-def _contains_child(acceptance: Acceptance, finding: Finding) -> bool:
-    """Return whether an accepted property contains an addition. A mask could stand for another secret."""
-    return not finding.is_masked and _normalize(finding.live) in iter_nodes(try_parse_json(acceptance.value))
-
-
-def _normalize(value: Any) -> Any:
-    """Return a redacted value as it is stored."""
-    if value is ABSENT:
-        return value
-    return strip_fingerprints(to_json_value(value))
