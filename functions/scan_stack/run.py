@@ -66,8 +66,9 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     unsaved = NOTHING_UNSAVED
     if held:
         unsaved = held.unsaved
-    snapshots = SnapshotStore(get_default_clients(), context.bucket, context.environment.snapshot_key_arn)
-    snapshots.unsaved = unsaved.findings
+    snapshots = SnapshotStore(
+        get_default_clients(), context.bucket, context.environment.snapshot_key_arn, unsaved.findings
+    )
     try:
         with _alert_before_timeout(context, unsaved):
             comparison = compare_stack(context, snapshots, nested)

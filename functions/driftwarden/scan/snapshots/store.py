@@ -1,55 +1,49 @@
-"""Stores stack snapshots in the reports bucket.
+"""The scanner's use of a stack's snapshot: load it, compare with it, and save the next one.
 
-A snapshot is the only record of the values it holds, so each has a backup that replaces it if it is lost or
-corrupt. If both are unusable, it is captured again under a new id.
+If neither the snapshot nor its backup is usable, the values are captured again under a new id.
 """
 
 from __future__ import annotations
 
 import logging
-from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cached_property
-from typing import Final
+from typing import NamedTuple
 from uuid import uuid4
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackId, StackState
-from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model import FindingEnd, TrackedFinding
 from driftwarden.findings.store import load_history
-from driftwarden.reports.storage.conditional import put_if_unchanged
-from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import (
-    build_corrupt_prefix,
-    build_snapshot_backup_key,
-    build_snapshot_key,
-)
-from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_relatives
 from driftwarden.scan.snapshots.acceptances import list_acceptances
+from driftwarden.scan.snapshots.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.deployments import follow_resources
-from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.document import StackSnapshot
+from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
+from driftwarden.scan.snapshots.document import ResourceSnapshot, StackSnapshot
+from driftwarden.scan.snapshots.hash_key import HashKey
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.secret_hashes import SecretHashes, build_encryption_context, decrypt_key
-
-_KEY_BYTES: Final = 32
+from driftwarden.scan.snapshots.secret_hashes import SecretHashes
 
 log = logging.getLogger(__name__)
+
+
+class _Comparison(NamedTuple):
+    results: list[ResourceScanResult]
+    ends: Mapping[str, FindingEnd]
+    next_snapshot: StackSnapshot | None
 
 
 class SnapshotStore:
@@ -57,31 +51,31 @@ class SnapshotStore:
 
     Call `compare`, then `report_integrity`, which copies a corrupt snapshot, and then `save`.
 
-    `key` is the KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
+    Args:
+        clients: Clients for KMS.
+        bucket: The reports bucket.
+        key: The KMS key that encrypts the HMAC key. Without it, secret values are left out of the snapshot.
+        unsaved: The open findings that the previous scan could not save in the history.
 
     Attributes:
         problem: Why `compare` could not use the snapshot, or "".
-        unsaved: The open findings that the previous scan could not save in the history.
         ends: How findings of the history ended, by key. Set by `compare`.
         history: The history that `compare` read, or an empty one.
     """
 
-    def __init__(self, clients: Clients, bucket: ReportBucket, key: str | None) -> None:
-        self._clients = clients
+    def __init__(
+        self, clients: Clients, bucket: ReportBucket, key: str | None, unsaved: Sequence[TrackedFinding] = ()
+    ) -> None:
         self.bucket = bucket
-        self._kms_key = key
-        self._etag: str | None = None
-        self._primary: StackSnapshot | None = None
-        self._loaded: StackSnapshot | None = None  # The primary object, or else its backup.
-        self._to_save: StackSnapshot | None = None  # None if nothing may be written.
-        self._invalid: dict[str, InvalidObjectError] = {}
-        self._has_backup = False
-        self._has_read_history = False
-        self._new_encrypted_key = ""
         self.problem = ""
-        self.unsaved: Sequence[TrackedFinding] = ()
         self.ends: Mapping[str, FindingEnd] = {}
         self.history = FindingHistory(stack="", region="")
+        self._clients = clients
+        self._unsaved = unsaved
+        self._objects = SnapshotObjects(bucket)
+        self._key = HashKey(clients, key, self._objects)
+        self._to_save: StackSnapshot | None = None  # None if nothing may be written.
+        self._has_read_history = False
 
     def compare(
         self,
@@ -97,65 +91,79 @@ class SnapshotStore:
             The results in order, with the changes since the snapshot and the findings that stay open. If S3
             or KMS fails, `problem` has the reason why the snapshot was not compared.
         """
-        state = scanner.state
-        history = self._load_history(scanner)
+        stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
+        history = self._load_history(stack)
         self.history = history or self.history
-        known = restore_findings(self.history, self.unsaved).list_live_findings()
         hashes = SecretHashes(scanner, self.bucket, self._clients)
-        hash_if_possible = create_hasher(lambda: self._optional_key)
         try:
-            self._load()
-            hashes.load(self._loaded, lambda: self._key)
-            if self._loaded is None:
+            self._objects.load(stack)
+            hashes.load(self._objects.loaded, lambda: self._key.plaintext)
+            if self._objects.loaded is None:
                 # Its parent and nested stacks may have no stored hashes either, so read their secrets.
                 read_relatives(scanner)
-            stored = follow_resources(self._loaded_or_empty.resources, state)
-            snapshot_id = self._loaded_or_empty.id or uuid4().hex
-            checker = OpenFindingChecker(scanner, known, hash_if_possible, snapshot_id)
-            differ = SnapshotDiffer(
-                scanner=scanner,
-                hasher=create_hasher(lambda: self._key),
-                now=format_timestamp(datetime.now(UTC)),
-                findings=checker,
-                history=history,
-                events=events,
-                saves_snapshots=True,
-            )
-            diffs = differ.diff_all(results, stored)
-            secrets = hashes.update(self._loaded_or_empty.secrets, results, lambda: self._key)
+            comparison = self._compare_with_snapshot(scanner, results, hashes, history, events)
         except PublishError as error:
             self.problem = f"undeclared values were not compared with the snapshot: {error}"
-            checker = OpenFindingChecker(scanner, known, hash_if_possible, snapshot_id=None)
-            results = [self._drop_ended(state, result, known) for result in results]
-            results = checker.check_all(results)
-            self.ends = checker.ends
-            hashes.mask_unchecked(results)
-            return results
-        self.ends = checker.ends
-        compared = [result for result, _ in diffs]
-        hashes.mask_unchecked(compared)
+            comparison = self._compare_without_snapshot(scanner, results)
 
-        updated = {result.record.logical_id: snapshot for result, snapshot in diffs}
-        resources = {}
-        for name, snapshot in (stored | updated).items():
-            may_exist = name in state.records or bool(state.unreadable)
-            if snapshot and may_exist:
-                resources[name] = snapshot
-        self._to_save = StackSnapshot(
+        self.ends = comparison.ends
+        hashes.mask_unchecked(comparison.results)
+        if comparison.next_snapshot:
+            self._to_save = comparison.next_snapshot
+            self._has_read_history = history is not None
+        return comparison.results
+
+    def _compare_with_snapshot(
+        self,
+        scanner: ResourceScanner,
+        results: Sequence[ResourceScanResult],
+        hashes: SecretHashes,
+        history: FindingHistory | None,
+        events: EventHistory | None,
+    ) -> _Comparison:
+        state = scanner.state
+        loaded = self._objects.loaded_or_empty
+        stored = follow_resources(loaded.resources, state)
+        snapshot_id = loaded.id or uuid4().hex
+        checker = self._create_checker(scanner, self._list_earlier_findings(), snapshot_id)
+        differ = SnapshotDiffer(
+            scanner=scanner,
+            hasher=create_hasher(lambda: self._key.plaintext),
+            now=format_timestamp(datetime.now(UTC)),
+            findings=checker,
+            history=history,
+            events=events,
+            saves_snapshots=True,
+        )
+        diffs = differ.diff_all(results, stored)
+        secrets = hashes.update(loaded.secrets, results, lambda: self._key.plaintext)
+
+        next_snapshot = StackSnapshot(
             id=snapshot_id,
             stack=state.ref.name,
             region=state.ref.region,
-            encrypted_key=self._new_encrypted_key or self._loaded_or_empty.encrypted_key,
+            encrypted_key=self._key.encrypted,
             secrets=secrets,
-            resources=resources,
-        ).keep_unknown_fields(self._loaded)
-        # Without the history, the snapshot may expect the value of an open finding, so `save` skips it.
-        self._has_read_history = history is not None
-        return compared
+            resources=_merge_resources(stored, diffs, state),
+        ).keep_unknown_fields(self._objects.loaded)
+        return _Comparison([diff.result for diff in diffs], checker.ends, next_snapshot)
 
-    @property
-    def _loaded_or_empty(self) -> StackSnapshot:
-        return self._loaded or StackSnapshot(stack="", region="", resources={})
+    def _compare_without_snapshot(
+        self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
+    ) -> _Comparison:
+        findings = self._list_earlier_findings()
+        checker = self._create_checker(scanner, findings, snapshot_id=None)
+        checked = checker.check_all([self._drop_ended(scanner.state, result, findings) for result in results])
+        return _Comparison(checked, checker.ends, next_snapshot=None)
+
+    def _list_earlier_findings(self) -> list[TrackedFinding]:
+        return restore_findings(self.history, self._unsaved).list_live_findings()
+
+    def _create_checker(
+        self, scanner: ResourceScanner, findings: list[TrackedFinding], snapshot_id: str | None
+    ) -> OpenFindingChecker:
+        hasher = create_hasher(lambda: self._key.plaintext_if_available)
+        return OpenFindingChecker(scanner, findings, hasher, snapshot_id)
 
     def _drop_ended(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
@@ -163,7 +171,7 @@ class SnapshotStore:
         """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
         name = result.record.logical_id
         ended: set[str] = set()
-        old = self._loaded_or_empty.resources.get(name)
+        old = self._objects.loaded_or_empty.resources.get(name)
         if old and old.deployment:
             ended.update(old.deployment.ended_acceptances)
 
@@ -185,21 +193,15 @@ class SnapshotStore:
         if self._to_save:
             snapshot_id = self._to_save.id
         report = replace(report, snapshot_id=snapshot_id)
-        messages = [self._preserve(key, error) for key, error in self._invalid.items()]
-        return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
 
-    def _preserve(self, key: str, invalid: InvalidObjectError) -> str:
-        try:
-            message = preserve_invalid(self.bucket, key, invalid, build_corrupt_prefix(self._stack)).message
-        except PublishError as error:
-            # Without a copy, the object must not be overwritten.
-            self._to_save = None
-            return str(error)
-        if self._loaded is None:
-            return f"{message} A new snapshot records the undeclared values as they are now."
-        if self._primary:
-            return message
-        return f"{message} Its backup is used."
+        messages = []
+        for key in self._objects.invalid:
+            try:
+                messages.append(self._objects.preserve(key))
+            except PublishError as error:
+                self._to_save = None  # Without a copy, the object must not be overwritten.
+                messages.append(str(error))
+        return replace(report, corrupt_objects=(*report.corrupt_objects, *messages))
 
     def save(self, *, is_partial: bool = False) -> None:
         """Save the snapshot if it changed. If another scan has replaced it, that version is kept.
@@ -209,78 +211,29 @@ class SnapshotStore:
         Raises:
             PublishError: An S3 request failed.
         """
-        if self._to_save is None or (self._to_save == self._primary and self._has_backup):
+        if is_partial and self._objects.loaded is None:
             return
-        if not self._has_read_history or (is_partial and self._loaded is None):
-            return
-        # The backup is written first, so that it is never older than the snapshot.
-        body = self._to_save.to_json_bytes()
-        self.bucket.put(build_snapshot_backup_key(self._stack), body)
-        put_if_unchanged(self.bucket, build_snapshot_key(self._stack), body, self._etag)
+        # A snapshot that was built without the history may expect the value of an open finding.
+        if self._to_save and self._has_read_history:
+            self._objects.save(self._to_save)
 
-    def _load_history(self, scanner: ResourceScanner) -> FindingHistory | None:
+    def _load_history(self, stack: StackId) -> FindingHistory | None:
         """Return None if S3 fails. The scanner reads the history again, and reports a failure."""
-        self._stack = StackId.from_ref(scanner.state.ref, scanner.access.clients.account_id)
         try:
-            return load_history(self.bucket, self._stack).record
+            return load_history(self.bucket, stack).record
         except PublishError as error:
             log.warning("Open findings were not checked: %s", error)
             return None
 
-    def _load(self) -> None:
-        body, self._etag = self.bucket.get(build_snapshot_key(self._stack)) or (None, None)
-        self._primary = self._parse(build_snapshot_key(self._stack), body)
 
-        backup_key = build_snapshot_backup_key(self._stack)
-        backup_body = self.bucket.get_body(backup_key)
-        backup = self._primary
-        if self._primary is None or backup_body != body:
-            backup = self._parse(backup_key, backup_body)
-        self._loaded = self._primary or backup
-        self._has_backup = backup is not None
-
-    def _parse(self, key: str, body: bytes | None) -> StackSnapshot | None:
-        try:
-            if body is None:
-                return None
-            return StackSnapshot.parse(body)
-        except InvalidObjectError as error:
-            self._invalid[key] = error
-            error.raise_if_newer(self.bucket.name, key)
-            return None
-
-    @cached_property
-    def _optional_key(self) -> bytes | None:
-        """A finding's hash is optional, so a failure of KMS must not stop the comparison."""
-        try:
-            return self._key
-        except PublishError as error:
-            log.warning("Findings are recorded without a hash: %s", error)
-            return None
-
-    @cached_property
-    def _key(self) -> bytes | None:
-        """The HMAC key, fetched on first use. A stack without secrets and findings needs no KMS call."""
-        encrypted_key = self._loaded_or_empty.encrypted_key
-        if self._kms_key is None:
-            if encrypted_key:
-                raise PublishError("the snapshot contains hashed secrets, but no KMS key is configured.")
-            return None
-        try:
-            if encrypted_key:
-                return decrypt_key(self._clients, self._stack, encrypted_key, KeyId=self._kms_key)
-            return self._generate_data_key(self._kms_key)
-        except AWS_ERRORS as error:
-            raise PublishError(
-                f"KMS did not return the snapshot's data key ({format_aws_error(error)}). "
-                f"Check that the role may use {self._kms_key}."
-            ) from error
-
-    def _generate_data_key(self, kms_key: str) -> bytes:
-        response = self._clients.retrying_client("kms").generate_data_key(
-            KeyId=kms_key,
-            NumberOfBytes=_KEY_BYTES,
-            EncryptionContext=build_encryption_context(self._stack),
-        )
-        self._new_encrypted_key = b64encode(response["CiphertextBlob"]).decode()
-        return bytes(response["Plaintext"])
+def _merge_resources(
+    stored: dict[str, ResourceSnapshot], diffs: Sequence[ResourceDiff], state: StackState
+) -> dict[str, ResourceSnapshot]:
+    """Return the latest snapshot of each resource that may still be in the stack."""
+    updated = {diff.result.record.logical_id: diff.snapshot for diff in diffs}
+    resources = {}
+    for name, snapshot in (stored | updated).items():
+        may_exist = name in state.records or bool(state.unreadable)
+        if snapshot and may_exist:
+            resources[name] = snapshot
+    return resources
