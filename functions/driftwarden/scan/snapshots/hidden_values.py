@@ -31,7 +31,8 @@ class HiddenValue(NamedTuple):
         scalars: The live scalars in the fields that are unknown.
         undeclared_scalars: Those that no known element of the same list declares.
 
-    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is both and `undeclared_scalars` is "b".
+    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is both and `undeclared_scalars`
+    is "b".
     """
 
     change: Difference
