@@ -13,23 +13,14 @@ from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Finding, ResourceResult
-from driftwarden.core.model import (
-    NotComparedCause,
-    Outcome,
-    Path,
-    Properties,
-    ResourceState,
-)
+from driftwarden.core.model import NotComparedCause, Outcome, Path, Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.resources.registry import find_recreation
 from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.resource.additions import Addition, AdditionScan
+from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import is_hashed, to_display_value
-from driftwarden.secrets import (
-    ResolvedBaseline,
-    build_finding,
-)
+from driftwarden.secrets import ResolvedBaseline, build_finding
 from driftwarden.secrets.findings import mask_path
 
 log = logging.getLogger(__name__)
@@ -66,7 +57,7 @@ class ResourceScanResult:
     resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
     live: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)
-    children: AdditionScan | None = field(default=None, repr=False)
+    children: ScannedChildren | None = field(default=None, repr=False)
     copies: Mapping[str, ResourceScanResult] = field(default_factory=dict, repr=False)
     duplicate_paths: frozenset[Path] = frozenset()
     used_prefetch: bool = False

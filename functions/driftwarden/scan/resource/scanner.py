@@ -47,7 +47,7 @@ from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedRespon
 from driftwarden.scan.read.unmodeled import list_unmodeled_gaps
 from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.read.unread_fields import drop_unread_fields
-from driftwarden.scan.resource.additions import AdditionScan
+from driftwarden.scan.resource.additions import ScannedChildren
 from driftwarden.scan.resource.children import scan_children
 from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confirm_outputs
 from driftwarden.scan.resource.expansion import expand_record
@@ -62,12 +62,7 @@ from driftwarden.scan.resource.result import (
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
-from driftwarden.secrets import (
-    ReferenceResolver,
-    ResolvedBaseline,
-    register_live_secrets,
-    resolve_baseline,
-)
+from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
 
 
@@ -175,11 +170,11 @@ class ResourceScanner:
 
         listings = self.account_listings if batched else None
         read = ChildReadContext(parent_type, result.read_context, result.live, listings)
-        children = AdditionScan(read, result.resolved_baseline, self.context)
+        children = ScannedChildren(read, result.resolved_baseline)
         # A list property can show the same edit as an addition. `cdkd drift` reports the list, so keep it
         # unless the additions count as drift or are to be removed.
         keeps_lists = self.policy.undeclared != "drift" and not self.removes_additions
-        return scan_children(result, children, parent_type, keeps_lists=keeps_lists)
+        return scan_children(result, children, parent_type, self.context, keeps_lists=keeps_lists)
 
     def _read_and_compare(
         self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext
