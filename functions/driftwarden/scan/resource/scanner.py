@@ -1,10 +1,7 @@
 """Scan one resource: resolve its baseline, read it and compare.
 
-Terms:
-    baseline: The expected properties: cdkd's record of the live values after the deploy, or else the
-        template. Resolving it replaces references, such as `{{resolve:ssm:...}}`, with their values.
-    gap: A value that was not compared. It is fixable if, for example, a permission would make it readable.
-    addition: A child that no stack declares, such as a subscription of a topic.
+The baseline has the expected properties: cdkd's record of the live values after the deploy, or else the
+template. Resolving it replaces references, such as `{{resolve:ssm:...}}`, with their values.
 """
 
 from __future__ import annotations
@@ -13,14 +10,15 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
+from typing import NamedTuple
 
 from driftwarden.compare import ComparisonContext
-from driftwarden.compare.coverage import find_gaps, is_editable
+from driftwarden.compare.coverage import find_gaps
 from driftwarden.compare.explain import Decision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, ResourceResult, Source
+from driftwarden.core.findings import DriftPolicy, Gap, Kind, Source
 from driftwarden.core.model import (
     DeletedResource,
     LiveResource,
@@ -49,9 +47,10 @@ from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
 from driftwarden.scan.read.unread_fields import drop_unread_fields
 from driftwarden.scan.resource.additions import ScannedChildren
 from driftwarden.scan.resource.children import scan_children
+from driftwarden.scan.resource.coverage import describe_failed_read, merge_gaps, summarize_coverage
 from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confirm_outputs
 from driftwarden.scan.resource.expansion import expand_record
-from driftwarden.scan.resource.expected import ExpectedStateBuilder
+from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
 from driftwarden.scan.resource.foreign_policies import check_foreign_policies
 from driftwarden.scan.resource.policy_copies import merge_copies
 from driftwarden.scan.resource.result import (
@@ -61,9 +60,14 @@ from driftwarden.scan.resource.result import (
 )
 from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
-from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
+
+
+class _Comparison(NamedTuple):
+    live: Properties
+    differences: list[Difference]
+    decisions: tuple[Decision, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,7 +130,7 @@ class ResourceScanner:
             expanded, gaps = self.expand(record)
             result = self._scan(expanded, prefetched)
             if gaps and result.live is not None:
-                result = _merge_gaps(result, gaps)
+                result = merge_gaps(result, gaps)
             result = self._scan_children(result, batched=prefetched is not None)
         except Exception as error:
             result = describe_internal_error(record, error)
@@ -149,8 +153,16 @@ class ResourceScanner:
         read_context.allows_partial_read = self.allows_partial_reads
         if prefetched is None:
             return self._read_and_compare(record, resolved, read_context)
+        return self._compare_prefetched(record, resolved, read_context, prefetched)
 
-        # A batch response may only confirm that nothing changed. Otherwise, read the resource directly.
+    def _compare_prefetched(
+        self,
+        record: ResourceState,
+        resolved: ResolvedBaseline,
+        read_context: ReadContext,
+        prefetched: PrefetchedResponses,
+    ) -> ResourceScanResult:
+        """Use batch responses to confirm that nothing changed. Otherwise, read the resource directly."""
         read_context.prefetch_cache = PrefetchCache(prefetched)
         result = self._read_and_compare(record, resolved, read_context)
         used_prefetch = read_context.prefetch_cache.used
@@ -197,7 +209,7 @@ class ResourceScanner:
             case UnsupportedResource(reason):
                 return build_uncompared_result(record, Outcome.NOT_SUPPORTED, reason)
             case ReadFailure() as failure:
-                return _describe_failed_read(record, failure)
+                return describe_failed_read(record, failure)
 
     def _compare_copies(
         self,
@@ -241,42 +253,46 @@ class ResourceScanner:
         builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
         expected = builder.build(record, resolved)
 
-        # 2. Compare. Do it again if a field differs only because botocore cannot read it.
-        decisions: list[Decision] | None = None
-        if self.records_decisions:
-            decisions = []
-        resolved = expected.baseline
-        differences = expected.compare(live, self.context, decisions)
-        modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
-        filled = fill_unmodeled_fields(read_context, resolved.values, live, modified)
-        if filled is not live:
-            live = filled
-            differences = expected.compare(filled, self.context, decisions)
-        differences = rate_rotated_copies(
-            differences, expected, live, state=self.state, resolver=self.resolver, context=self.context
-        )
-
-        # 3. List what was not compared.
+        # 2. Compare.
+        compared = self._compare(expected, live, read_context)
+        differences = compared.differences
         unread: list[Gap] = []
         if self.policy.strict:
             differences, unread = check_foreign_policies(differences, self.access, self.context)
-        unread += find_gaps(expected.record, live, [item.path for item in differences])
+
+        # 3. List what was not compared.
+        unread += find_gaps(expected.record, compared.live, [item.path for item in differences])
         unread += list_unmodeled_gaps(read_context)
         unread += [gap for gap in dropped if not is_within(gap.path, (other.path for other in unread))]
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
-        resource = _summarize_coverage(record, resolved, live, read_context, unread)
         return ResourceScanResult(
             record=expected.record,
-            resource=resource,
+            resource=summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
             differences=tuple(differences),
-            resolved_baseline=mask_moved_secrets(resolved, record.resource_type, live),
+            resolved_baseline=mask_moved_secrets(expected.baseline, record.resource_type, compared.live),
             secret_values=secret_values,
-            live=live,
+            live=compared.live,
             read_context=read_context,
-            decisions=tuple(decisions or ()),
+            decisions=compared.decisions,
             code_hash=read_context.get("main.CodeSha256", ""),
         )
+
+    def _compare(self, expected: ExpectedState, live: Properties, read_context: ReadContext) -> _Comparison:
+        """Compare, and do it again if a field differs only because botocore cannot read it."""
+        decisions: list[Decision] | None = None
+        if self.records_decisions:
+            decisions = []
+        differences = expected.compare(live, self.context, decisions)
+
+        modified = [item.parent or item for item in differences if item.kind is not Kind.UNDECLARED]
+        filled = fill_unmodeled_fields(read_context, expected.baseline.values, live, modified)
+        if filled is not live:
+            differences = expected.compare(filled, self.context, decisions)
+        rated = rate_rotated_copies(
+            differences, expected, filled, state=self.state, resolver=self.resolver, context=self.context
+        )
+        return _Comparison(filled, rated, tuple(decisions or ()))
 
 
 def get_deploy_time(record: ResourceState, origin: StateOrigin) -> datetime | None:
@@ -286,56 +302,3 @@ def get_deploy_time(record: ResourceState, origin: StateOrigin) -> datetime | No
     if origin.last_modified:
         return datetime.fromisoformat(origin.last_modified)
     return None
-
-
-def _merge_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
-    """Add gaps to a result. Of two gaps at one path, keep the fixable one."""
-    fixable_last = sorted((*result.resource.gaps, *gaps), key=lambda gap: gap.fixable)
-    by_path = {gap.path: gap for gap in fixable_last}
-    return replace(result, resource=replace(result.resource, gaps=tuple(by_path.values())))
-
-
-def _summarize_coverage(
-    record: ResourceState,
-    resolved: ResolvedBaseline,
-    live: Properties,
-    read_context: ReadContext,
-    unread: Sequence[Gap],
-) -> ResourceResult:
-    """Return a resource's gaps, and its outcome before the differences are evaluated."""
-    denied = list_denied_gaps(live, read_context)
-    masked = [
-        Gap(path=path, cause=GapCause.MASKED)
-        for path in resolved.masked
-        if is_editable(record.resource_type, path)
-    ]
-
-    cause = resolved.cause
-    if denied:
-        cause = NotComparedCause.REFUSED
-    outcome = Outcome.CLEAN
-    if cause is not None:
-        outcome = Outcome.NOT_COMPARED
-    reasons = [gap.reason for gap in denied]
-    if resolved.reason:
-        reasons.insert(0, resolved.reason)
-
-    return ResourceResult(
-        logical_id=record.logical_id,
-        resource_type=record.resource_type,
-        outcome=outcome,
-        cause=cause,
-        reason="; ".join(reasons),
-        references_unresolved=resolved.cause is not None,
-        withheld_paths=list_withheld_paths(live, read_context),
-        unknown_paths=resolved.list_unknown_paths(),
-        gaps=(*masked, *resolved.gaps, *denied, *unread),
-    )
-
-
-def _describe_failed_read(record: ResourceState, failure: ReadFailure) -> ResourceScanResult:
-    result = build_uncompared_result(record, NotComparedCause.READ_FAILED, failure.reason)
-    if is_withheld_read(failure, record.resource_type):
-        whole_resource = ()
-        return replace(result, resource=replace(result.resource, withheld_paths=(whole_resource,)))
-    return result
