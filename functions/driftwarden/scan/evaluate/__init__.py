@@ -6,7 +6,7 @@ then runs these steps for each resource:
 1. Rate each difference, and name the custom resources that may have made it (`custom_resources.py`,
    `mentions.py`).
 2. Apply acceptances, ignore rules and severity overrides (`rules.py`, `ignore_matching.py`,
-   `changed_parts.py`, `pinned_values.py`, `rule_log.py`).
+   `acceptance_matching.py`, `changed_parts.py`, `pinned_values.py`, `rule_log.py`).
 3. Redact each difference into a finding, and give it an id (`finding_ids.py`).
 4. Add the resource's physical id and console link (`identifiers.py`).
 

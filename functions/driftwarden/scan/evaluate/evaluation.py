@@ -25,7 +25,6 @@ from driftwarden.core.findings import (
 )
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import make_unique
-from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import NotComparedCause, Outcome, Path, Severity, SeverityLevel, StackId
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
@@ -37,6 +36,7 @@ from driftwarden.scan.evaluate.finding_ids import assign_ids
 from driftwarden.scan.evaluate.identifiers import add_identifiers
 from driftwarden.scan.evaluate.rules import RuleMatcher
 from driftwarden.scan.evaluate.unsettled import UNSETTLED_REASON, find_unsettled
+from driftwarden.scan.evaluate.warnings import iter_file_warnings, iter_ownership_warnings, iter_tool_warnings
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -88,6 +88,13 @@ class StackEvaluator:
             raise
         except Exception as error:
             return self._evaluate(describe_internal_error(result.record, error))
+
+    def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
+        """Yield the stack's warnings for evaluated results."""
+        yield from iter_tool_warnings(self._scanner.state, results)
+        yield from self._rules.warnings
+        yield from iter_file_warnings(self._scanner, self._rules_source, results)
+        yield from iter_ownership_warnings(results)
 
     def _evaluate(self, result: ResourceScanResult) -> ResourceScanResult:
         resource = result.resource
@@ -144,34 +151,6 @@ class StackEvaluator:
             potential_severity = classifier.get_max_level(resource.resource_type)
         return replace(resource, gaps=gaps, potential_severity=potential_severity)
 
-    def iter_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
-        """Yield the warnings about the stack's tool, rules and ownership for evaluated results."""
-        tool = find_managing_tool(self._scanner.state.ref)
-        differences = [item for result in results for item in result.differences]
-        if tool and not all(item.suppression for item in differences):
-            yield tool.note
-        yield from self._rules.warnings
-        yield from self._iter_file_warnings(results)
-        yield from _iter_ownership_warnings(results)
-
-    def _iter_file_warnings(self, results: Sequence[ResourceScanResult]) -> Iterator[str]:
-        """Name the files in S3 whose rules or acceptances applied.
-
-        Any stack can have a deployment's name and outputs, so the reader must see whose files they are.
-        """
-        findings = [finding for result in results for finding in result.findings]
-        kinds = {f.suppression.kind for f in findings if f.suppression and f.suppression.is_exception}
-        if any(gap.acknowledged_by for result in results for gap in result.resource.gaps):
-            kinds.add(SuppressionKind.RULE)
-        is_rerated = any(
-            finding.severity.built_in_level or self._scanner.trusted_accounts for finding in findings
-        )
-        if self._rules_source.startswith("s3://") and (SuppressionKind.RULE in kinds or is_rerated):
-            yield f"findings are ignored or rated by the rules in {self._rules_source}"
-        uri = self._scanner.state.acceptances_uri
-        if uri and SuppressionKind.ACCEPTANCE in kinds:
-            yield f"findings are suppressed by the accepted values in {uri}"
-
     def _decide_all(self, result: ResourceScanResult) -> tuple[Difference, ...]:
         acceptances = None
         if accepted := list_acceptances(self._scanner.state, result):
@@ -216,17 +195,6 @@ def apply_selection(only: ResourceSelector, logical_id: str, difference: Differe
     if difference.suppression or not difference.path or only.covers(logical_id, difference.printed_path):
         return difference
     return replace(difference, suppression=_NOT_SELECTED)
-
-
-def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[str]:
-    names_by_reason: dict[str, set[str]] = {}
-    for result in results:
-        for item in result.differences:
-            if not item.suppression and item.is_foreign.is_unknown:
-                names_by_reason.setdefault(item.is_foreign.reason, set()).add(result.record.logical_id)
-    for reason in sorted(names_by_reason):
-        names = ", ".join(sorted(names_by_reason[reason]))
-        yield f"ownership could not be checked for {names}. {reason}"
 
 
 def _assign_printed_paths(result: ResourceScanResult) -> Iterator[Difference]:
