@@ -10,7 +10,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.document import ScannerInfo
-from driftwarden.scan.decisions import Explanation
+from driftwarden.scan.explanation import Explanation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
