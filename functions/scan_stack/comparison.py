@@ -12,7 +12,7 @@ from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
-from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from runtime.function import redactor
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules

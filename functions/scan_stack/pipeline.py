@@ -23,7 +23,7 @@ from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
-from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter

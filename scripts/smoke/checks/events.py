@@ -12,7 +12,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.findings.edits import Author
 from driftwarden.findings.history import FindingHistory
-from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import (
     get_resource_names,
     names_resource,

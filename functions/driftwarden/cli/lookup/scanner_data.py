@@ -23,7 +23,7 @@ from driftwarden.reports.document import ScannerInfo
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.confirmation import AuthorCache, AuthorFinder
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.settings import ScanSettings

@@ -13,32 +13,30 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
 from typing import Final
 
 from driftwarden.core.finding_status import CERTAINTIES, ChangeActor
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import SourceKind, StackState
 from driftwarden.core.property_paths import get_value
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.cloudtrail.attribution.certainty import rate_write
 from driftwarden.scan.cloudtrail.attribution.events import (
     WriteEvent,
-    get_resource_names,
     is_service_write,
     names_resource,
     parse_write_event,
 )
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
-from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, EventHistory, EventHistoryError, Record
+from driftwarden.scan.cloudtrail.attribution.resource_writes import (
+    get_deployment_time,
+    get_search_start,
+    list_resource_writes,
+)
+from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
 
-_READ_LAG: Final = timedelta(minutes=2)
-"""A scan can miss a write that is this recent. SQS documents up to 60 seconds (SetQueueAttributes)."""
 _MAX_OTHERS: Final = 20
-_FIRST_SCAN_PAGES: Final = 15
-"""A first scan searches back to the last deployment, which can be months ago. It gives up early."""
 
 log = logging.getLogger(__name__)
 
@@ -97,7 +95,7 @@ class Attributor:
             previous: The author that an earlier scan named, perhaps from a trigger.
         """
         resource = self.state.records[finding.logical_id]
-        start = _get_search_start(self.state, since)
+        start = get_search_start(self.state, since)
         candidates = [
             event.to_actor("resource only", redact) for event in self.triggers.get(finding.logical_id, ())
         ]
@@ -150,46 +148,6 @@ class Attributor:
     @property
     def _deployed_at(self) -> str:
         return get_deployment_time(self.state)
-
-
-def list_resource_writes(
-    events: EventHistory, state: StackState, logical_id: str, times: tuple[str, str], *, skips_latest: bool
-) -> tuple[list[Record], bool]:
-    """Call `EventHistory.list_writes` for the time in which a resource was edited.
-
-    Args:
-        events: The event history of the stack's account.
-        state: The stack.
-        logical_id: The resource.
-        times: The start of the last scan that did not show the edit, or "", and the end of one that did.
-        skips_latest: See `EventHistory.list_writes`.
-    """
-    since, until = times
-    resource = state.records[logical_id]
-    max_pages = MAX_PAGES
-    if not since:
-        max_pages = _FIRST_SCAN_PAGES
-    return events.list_writes(
-        resource.resource_type,
-        state.ref.region,
-        (_get_search_start(state, since), shift_timestamp(until)),
-        names=get_resource_names(resource.physical_id),
-        max_pages=max_pages,
-        skips_latest=skips_latest,
-    )
-
-
-def get_deployment_time(state: StackState) -> str:
-    """Return when a stack was last deployed (ISO 8601), or "" if that is unknown."""
-    if not state.origin.last_modified:
-        return ""
-    return shift_timestamp(state.origin.last_modified, timedelta(0))
-
-
-def _get_search_start(state: StackState, since: str) -> str:
-    if since:
-        return shift_timestamp(since, -_READ_LAG)
-    return get_deployment_time(state)
 
 
 def _is_omitted_write(record: Record, resource_type: str) -> bool:
