@@ -13,7 +13,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Final
+from functools import partial
+from typing import Final, NamedTuple
 
 from driftwarden.core.finding_status import CERTAINTIES, ChangeActor
 from driftwarden.core.findings import Finding
@@ -39,6 +40,13 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistory
 _MAX_OTHERS: Final = 20
 
 log = logging.getLogger(__name__)
+
+
+class AuthorLookup(NamedTuple):
+    """A finding's author, if any, and the message of a failed CloudTrail request."""
+
+    author: ChangeActor | None
+    error: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,10 +78,12 @@ class Attributor:
                 author, error = self.find_author(
                     finding, item.attribution.edited_after, item.timeline.since, redact, item.attribution.who
                 )
-                errors.add(error)
-                if not error or (author and not item.attribution.who):
+                if error:
+                    errors.add(error)
+                is_first_author = author is not None and not item.attribution.who
+                if not error or is_first_author:
                     authors[item.key] = author
-        for error in filter(None, errors):
+        for error in errors:
             log.warning("Could not attribute the changes: %s", error)
         return authors
 
@@ -84,8 +94,8 @@ class Attributor:
         until: str,
         redact: Callable[[str], str],
         previous: ChangeActor | None = None,
-    ) -> tuple[ChangeActor | None, str]:
-        """Return a finding's author, if any, and the message of a failed lookup.
+    ) -> AuthorLookup:
+        """Look up one finding's author.
 
         Args:
             finding: An unsuppressed finding of the scan.
@@ -94,7 +104,6 @@ class Attributor:
             redact: Removes secrets from the fields of a CloudTrail record.
             previous: The author that an earlier scan named, perhaps from a trigger.
         """
-        resource = self.state.records[finding.logical_id]
         start = get_search_start(self.state, since)
         candidates = [
             event.to_actor("resource only", redact) for event in self.triggers.get(finding.logical_id, ())
@@ -105,45 +114,51 @@ class Attributor:
 
         # To save requests, first skip the time since the fleet's last run, and read it only if that gives no
         # exact author. A writer that we already know may be in that time, so then read everything at once.
-        attempts = [True, False]
-        if known:
-            attempts = [False]
+        search = partial(self._search, finding, (since, until), known, redact)
         try:
-            for skips_latest in attempts:
-                records, is_complete = list_resource_writes(
-                    self.events, self.state, finding.logical_id, (since, until), skips_latest=skips_latest
-                )
-                if any(_is_omitted_write(record, resource.resource_type) for record in records):
-                    is_complete = False
-                writers, logged = self._list_writers(records, finding, since, redact)
-                unlogged = [writer for writer in known if (writer.url, writer.time) not in logged]
-                author = _select_author(writers, unlogged, is_complete=is_complete)
+            if not known:
+                author = search(skips_latest=True)
                 if author and author.certainty == "exact":
-                    break
+                    return AuthorLookup(author)
+            return AuthorLookup(search(skips_latest=False))
         except EventHistoryError as error:
-            return _select_author([], known, is_complete=False), str(error)
-        return author, ""
+            return AuthorLookup(_select_author([], known, is_complete=False), str(error))
 
-    def _list_writers(
-        self, records: Sequence[Record], finding: Finding, since: str, redact: Callable[[str], str]
-    ) -> tuple[list[ChangeActor], set[tuple[str, str]]]:
-        """Return the possible authors, and the URL and time of every write to the resource."""
+    def _search(
+        self,
+        finding: Finding,
+        times: tuple[str, str],
+        known: Sequence[ChangeActor],
+        redact: Callable[[str], str],
+        *,
+        skips_latest: bool,
+    ) -> ChangeActor | None:
+        """Select the author among the writers in event history, and the `known` ones that it lacks."""
+        since, _ = times
         resource = self.state.records[finding.logical_id]
-        is_cdkd = self.state.ref.source is SourceKind.CDKD
+        records, is_complete = list_resource_writes(
+            self.events, self.state, finding.logical_id, times, skips_latest=skips_latest
+        )
+        if any(_is_omitted_write(record, resource.resource_type) for record in records):
+            is_complete = False
+
         writers = []
         logged = set()
         for record in records:
-            if not names_resource(record, resource):
-                continue
-            writer = parse_write_event(record).to_actor(rate_write(record, finding), redact)
-            logged.add((writer.url, writer.time))
-            # cdkd deploys with ordinary API calls, so only their time sets them apart.
-            is_deployer = is_cdkd or is_invoked_by(record, "cloudformation")
-            # A write before `since`, or by the deploy, counts only if it has exactly the live value.
-            is_excused = writer.time <= since or (is_deployer and writer.time <= self._deployed_at)
-            if writer.certainty == "exact" or not is_excused:
-                writers.append(writer)
-        return writers, logged
+            if names_resource(record, resource):
+                writer = parse_write_event(record).to_actor(rate_write(record, finding), redact)
+                logged.add((writer.url, writer.time))
+                if self._may_be_author(writer, record, since):
+                    writers.append(writer)
+        unlogged = [writer for writer in known if (writer.url, writer.time) not in logged]
+        return _select_author(writers, unlogged, is_complete=is_complete)
+
+    def _may_be_author(self, writer: ChangeActor, record: Record, since: str) -> bool:
+        """A write before `since`, or by the deploy, counts only if it has exactly the live value."""
+        # cdkd deploys with ordinary API calls, so only their time sets them apart.
+        is_deployer = self.state.ref.source is SourceKind.CDKD or is_invoked_by(record, "cloudformation")
+        is_part_of_deploy = is_deployer and writer.time <= self._deployed_at
+        return writer.certainty == "exact" or (writer.time > since and not is_part_of_deploy)
 
     @property
     def _deployed_at(self) -> str:
