@@ -29,7 +29,7 @@ from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.correct_values import omit_correct_values
+from driftwarden.scan.snapshots.outdated_values import omit_outdated_values
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks
@@ -175,7 +175,7 @@ def _apply_lock_status(
     report = replace(report, during_deployment=report.during_deployment or lock.activity)
     postpone_if_deploying(event, report.during_deployment)
     if report.during_deployment:
-        report = omit_correct_values(report, redactor)
+        report = omit_outdated_values(report, redactor)
     problems = (*report.corrupt_objects, state.acceptances_error, lock.problem)
     return replace(report, corrupt_objects=tuple(filter(None, problems)))
 

@@ -27,12 +27,13 @@ from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import iter_ended
-from driftwarden.scan.snapshots.correct_values import digest_correct_values, mark_correct_values
+from driftwarden.scan.snapshots.correct_values import digest_correct_values
 from driftwarden.scan.snapshots.deployments import identify_resource, replace_captured
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.outdated_values import mark_outdated_values
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
 from driftwarden.scan.snapshots.updates import forget_values, record_code, record_ended_acceptances
@@ -145,7 +146,7 @@ class SnapshotDiffer:
                 checked, ended_acceptances=frozenset(next_snapshot.deployment.ended_acceptances)
             )
         if self.saves_snapshots and checked.resolved_baseline:
-            checked = mark_correct_values(checked, stored, self.scanner.state)
+            checked = mark_outdated_values(checked, stored, self.scanner.state)
         return ResourceDiff(checked, next_snapshot)
 
     def _complete_snapshot(

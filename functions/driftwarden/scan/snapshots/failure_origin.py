@@ -21,8 +21,8 @@ from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.correct_values import has_digest, mark_correct_values
 from driftwarden.scan.snapshots.document import ResourceSnapshot
+from driftwarden.scan.snapshots.outdated_values import has_digest, mark_outdated_values
 from driftwarden.secrets.digests import digest_declaration
 
 
@@ -136,7 +136,7 @@ class OriginFinder:
     @cached_property
     def _correct_paths(self) -> tuple[Path, ...]:
         """The differences whose live value the last scan before the operation found correct."""
-        return mark_correct_values(self.result, self.snapshot, self.scanner.state).resource.outdated_paths
+        return mark_outdated_values(self.result, self.snapshot, self.scanner.state).resource.outdated_paths
 
     def _has_changed_since_snapshot(self, item: Difference) -> bool:
         """Return whether the snapshot shows a change that the operation cannot have made."""

@@ -1,0 +1,107 @@
+"""Keeps a deploy from turning a correct value into a finding before it has updated that value.
+
+A new template is visible as soon as its deploy starts. If it closes port 22, the group still has the old rule
+for a while. That rule is outdated, and no edit: the last scan before the deploy recorded it as correct.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, counts_as_drift
+from driftwarden.core.model import ABSENT, Outcome, ResourceState, StackState
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.snapshots.correct_values import (
+    NONE_CORRECT,
+    build_attachments_key,
+    build_property_key,
+    digest_unordered,
+    get_nonempty_values,
+)
+from driftwarden.scan.snapshots.deployments import identify_resource
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.secrets.digests import digest_declaration
+from driftwarden.secrets.redact import Redactor
+
+_REASON: Final = "a deploy is running, and the last scan before it found this value correct"
+
+
+def mark_outdated_values(
+    result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
+) -> ResourceScanResult:
+    """Return the result with its `outdated_paths`, given the snapshot of the last stable scan."""
+    if not (result.differences and stored and stored.deployment) or stored.correct_values is None:
+        return result
+    record = state.records[result.record.logical_id]
+    deployment = stored.deployment
+    if deployment.identity != identify_resource(record, state.origin):
+        return result
+
+    paths = []
+    for item in result.differences:
+        if item.suppression or not _was_correct(item, result, stored.correct_values):
+            continue
+        if not _is_applied(record, str(item.path[0]), deployment):
+            paths.append(item.path)
+    return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
+
+
+def has_digest(stored: ResourceSnapshot, name: str) -> bool:
+    """Return whether the last stable scan recorded a property's correct value, or that it was unset."""
+    return (
+        stored.correct_values is not None
+        and stored.correct_values.get(build_property_key(name)) != NONE_CORRECT
+    )
+
+
+def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport:
+    """Return a report from during a deployment, with a gap in place of each finding in `outdated_paths`."""
+    outdated = {(item.logical_id, path) for item in report.resources for path in item.outdated_paths}
+    findings = tuple(f for f in report.findings if f.suppression or (f.logical_id, f.path) not in outdated)
+    drifted = {finding.logical_id for finding in findings if counts_as_drift(finding, report.policy)}
+
+    def add_gaps(resource: RedactedResource) -> RedactedResource:
+        if not resource.outdated_paths:
+            return resource
+        if resource.logical_id in drifted:
+            outcome = Outcome.DRIFTED
+        elif resource.cause:
+            outcome = Outcome.NOT_COMPARED
+        else:
+            outcome = Outcome.CLEAN
+        gaps = [Gap(path=path, reason=_REASON) for path in resource.outdated_paths]
+        return redactor.redact_resource(replace(resource, gaps=(*resource.gaps, *gaps), outcome=outcome))
+
+    resources = tuple(map(add_gaps, report.resources))
+    return replace(report, findings=findings, resources=resources)
+
+
+def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
+    """Return whether the last stable scan recorded a difference's live value, or its absence, as correct."""
+    name = str(item.path[0])
+    digests = correct.get(build_property_key(name))
+    attached = correct.get(build_attachments_key(name), "")
+    if item.kind is Kind.ADDITION:
+        addition = result.get_addition(item.path)
+        return addition is not None and digest_unordered(addition.listed) in attached
+    if (value := get_nonempty_values(result).get(name, ABSENT)) is ABSENT:
+        return digests is None  # Without an entry, the property was unset then too.
+    parts = [value]
+    if item.parent:
+        parts.append(item.live)
+    return any(digest_unordered(part) in f"{digests} {attached}" for part in parts)
+
+
+def _is_applied(record: ResourceState, name: str, before: DeploymentSnapshot) -> bool:
+    """Return whether CloudFormation has written a property's new value, so that the old one is an edit.
+
+    A rollback does not count, because it moves `resolved_at` back to the creation of the stack.
+    """
+    if not (before.deployed_at and record.resolved_at):
+        return False
+    is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
+    return is_updated and digest_declaration(record, (name,)) != before.declarations.get(name, "")
