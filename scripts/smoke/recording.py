@@ -16,9 +16,9 @@ from driftwarden.core.model import NO_OTHER_STACKS, SourceKind, StackRef
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.jobs import select_resources
+from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.scan.stack import create_resource_scanner
 from driftwarden.secrets import LiveResolver
 
 

@@ -17,30 +17,23 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import ResourceState, StackState
-from driftwarden.core.rules.ignore_rules import RuleUsage, TrustedAccount
+from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.evaluate.unsettled import exclude_unsettled
 from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
-from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.resource.secret_sources import (
-    read_other_sources,
-    read_recorded_sources,
-    register_unneeded_secrets,
-)
+from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
+from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.acceptances import find_accepted_captures
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
-from driftwarden.secrets import LiveResolver, Redactor, ReferenceResolver
+from driftwarden.secrets import LiveResolver, Redactor
 
 PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
 
@@ -90,7 +83,7 @@ class BatchScan:
     ) -> None:
         """Read and compare stacks concurrently. `preview` is called for each as soon as it is done."""
         settings = self._settings
-        scanners = _create_scanners(states, self._clients, self._resolver, settings, self._rate_limiter)
+        scanners = create_scanners(states, self._clients, self._resolver, settings, self._rate_limiter)
         # `detect_drift` drops unchanged live values to save memory, but a snapshot needs them.
         scan_one = ResourceScanner.detect_drift
         if settings.compare_snapshot:
@@ -187,7 +180,7 @@ def scan_with_details(
     """
     settings = settings or ScanSettings()
     resolver = LiveResolver(clients, redactor, for_writes=True)
-    scanners = _create_scanners(states, clients, resolver, settings)
+    scanners = create_scanners(states, clients, resolver, settings)
     found = scan_resources(scanners, ResourceScanner.scan_resource, progress, settings.only)
     compared = _finish_comparison(scanners, found, resolver, settings)
     return _build_reports(scanners, compared, resolver, settings)
@@ -281,71 +274,6 @@ def _compare_with_snapshot(
             )
         merged.append(result)
     return merged
-
-
-def _create_scanners(
-    states: Sequence[StackState],
-    clients: Clients,
-    resolver: ReferenceResolver,
-    settings: ScanSettings,
-    rate_limiter: RateLimiter | None = None,
-) -> list[ResourceScanner]:
-    """Create a scanner per stack. For a partial scan, also collect the unselected resources' secrets."""
-    rate_limiter = rate_limiter or RateLimiter()
-    scheduler = ReadScheduler()
-    scanners = [
-        create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
-        for state in states
-    ]
-    for scanner in scanners:
-        read_recorded_sources(scanner, settings.only)
-    return scanners
-
-
-def create_resource_scanner(
-    state: StackState,
-    clients: Clients,
-    resolver: ReferenceResolver,
-    rate_limiter: RateLimiter,
-    settings: ScanSettings,
-    scheduler: ReadScheduler | None = None,
-) -> ResourceScanner:
-    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached.
-
-    Args:
-        state: The stack to scan.
-        clients: Clients for the stack's account.
-        resolver: Resolves dynamic references in the baseline.
-        rate_limiter: Shared with other scans in the same account.
-        settings: The snapshot and the selection are not used, and of the rules only the trusted accounts.
-        scheduler: Runs concurrent reads. Defaults to a new one.
-    """
-    region = state.ref.region
-    accepted_captures = {}
-    if settings.follows_cdkd:
-        accepted_captures = find_accepted_captures(state)
-    return ResourceScanner(
-        state=state,
-        access=ReadAccess(
-            region=region, clients=clients, rate_limiter=rate_limiter, scheduler=scheduler or ReadScheduler()
-        ),
-        resolver=resolver,
-        context=ComparisonContext(
-            region=region,
-            account_id=clients.account_id,
-            stack=state.ref.name,
-            siblings=state.records,
-            other_stacks=state.other_stacks,
-            ignore_undeclared=settings.undeclared == "ignore",
-        ),
-        policy=settings.policy,
-        accepted_captures=accepted_captures,
-        removes_additions=settings.removes_additions,
-        records_decisions=settings.records_decisions,
-        allows_partial_reads=settings.allows_partial_reads,
-        list_members=settings.list_members,
-        trusted_accounts=[rule.account for rule in settings.ignore if isinstance(rule, TrustedAccount)],
-    )
 
 
 def _create_evaluator(scanner: ResourceScanner, settings: ScanSettings, usage: RuleUsage) -> StackEvaluator:

@@ -31,8 +31,9 @@ from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.stack import create_resource_scanner, rescan_resource
+from driftwarden.scan.stack import rescan_resource
 from driftwarden.secrets import LiveResolver, Redactor
 from driftwarden.state import LockOperation, StackLock
 from driftwarden.state.source import StackSource

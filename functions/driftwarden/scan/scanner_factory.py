@@ -1,0 +1,83 @@
+"""Creates the `ResourceScanner` of each stack from the settings of a scan."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from driftwarden.aws.clients import Clients
+from driftwarden.compare import ComparisonContext
+from driftwarden.core.model import StackState
+from driftwarden.core.rules.ignore_rules import TrustedAccount
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.read.scheduler import ReadScheduler
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.secret_sources import read_recorded_sources
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.snapshots.acceptances import find_accepted_captures
+from driftwarden.secrets import ReferenceResolver
+
+
+def create_scanners(
+    states: Sequence[StackState],
+    clients: Clients,
+    resolver: ReferenceResolver,
+    settings: ScanSettings,
+    rate_limiter: RateLimiter | None = None,
+) -> list[ResourceScanner]:
+    """Create a scanner per stack. For a partial scan, also collect the unselected resources' secrets."""
+    rate_limiter = rate_limiter or RateLimiter()
+    scheduler = ReadScheduler()
+    scanners = [
+        create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
+        for state in states
+    ]
+    for scanner in scanners:
+        read_recorded_sources(scanner, settings.only)
+    return scanners
+
+
+def create_resource_scanner(
+    state: StackState,
+    clients: Clients,
+    resolver: ReferenceResolver,
+    rate_limiter: RateLimiter,
+    settings: ScanSettings,
+    scheduler: ReadScheduler | None = None,
+) -> ResourceScanner:
+    """Create the scanner for one stack. Calls sts:GetCallerIdentity unless the account id is cached.
+
+    Args:
+        state: The stack to scan.
+        clients: Clients for the stack's account.
+        resolver: Resolves dynamic references in the baseline.
+        rate_limiter: Shared with other scans in the same account.
+        settings: The snapshot and the selection are not used, and of the rules only the trusted accounts.
+        scheduler: Runs concurrent reads. Defaults to a new one.
+    """
+    region = state.ref.region
+    accepted_captures = {}
+    if settings.follows_cdkd:
+        accepted_captures = find_accepted_captures(state)
+    return ResourceScanner(
+        state=state,
+        access=ReadAccess(
+            region=region, clients=clients, rate_limiter=rate_limiter, scheduler=scheduler or ReadScheduler()
+        ),
+        resolver=resolver,
+        context=ComparisonContext(
+            region=region,
+            account_id=clients.account_id,
+            stack=state.ref.name,
+            siblings=state.records,
+            other_stacks=state.other_stacks,
+            ignore_undeclared=settings.undeclared == "ignore",
+        ),
+        policy=settings.policy,
+        accepted_captures=accepted_captures,
+        removes_additions=settings.removes_additions,
+        records_decisions=settings.records_decisions,
+        allows_partial_reads=settings.allows_partial_reads,
+        list_members=settings.list_members,
+        trusted_accounts=[rule.account for rule in settings.ignore if isinstance(rule, TrustedAccount)],
+    )
