@@ -287,7 +287,7 @@ class TestStoredValues:
         before = rule.snapshot
         for name in (
             "snapshots.capture_comparison.find_differences",
-            "snapshots.capture_comparison.ResourceDiffer",
+            "snapshots.capture_merge.ResourceDiffer",
             "resource.hashing.mask_value",
         ):
             monkeypatch.setattr(f"driftwarden.scan.{name}", None)
