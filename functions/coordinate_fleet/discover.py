@@ -152,7 +152,7 @@ def _store_problems(
         log_error(error)
         sender = FleetSender(environment, event.settings, changes.inventory, now)
         updates = list_updates(state.record, now, routes=sender.routes)
-        sender.send(state, [u for u in updates if u.change != "open"], sender.situation)
+        sender.send(state, [u for u in updates if u.change != "unchanged"], sender.situation)
 
 
 def _build_precedence(

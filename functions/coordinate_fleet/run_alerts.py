@@ -61,7 +61,7 @@ def send_run_alerts(
     )
     if not state.is_saved:
         # Without the stored state, every run would repeat the reminders.
-        updates = [update for update in updates if update.change != "open"]
+        updates = [update for update in updates if update.change != "unchanged"]
 
     destroyed = {row.stack_id for row in rows if row.destroyed_at}
     situation = replace(
@@ -94,7 +94,11 @@ def _find_reminded_owners(
     if timedelta() in situation.reminders.values():
         return set(owners.values())
 
-    items = [(update.owner, update.period, update.status.at) for update in updates if update.period]
+    items = [
+        (update.owner, update.reminder_period, update.alert_record.at)
+        for update in updates
+        if update.reminder_period
+    ]
     for row in rows:
         for period, alerted_at in row.alerted_at.items():
             items.append((owners[row.stack_id], period, alerted_at))

@@ -1,7 +1,7 @@
 """Loads the facts of a fleet and its stacks for `deliver`. It needs no scan.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Incident: A page whose end has not been sent.
     Considered stack: This delivery tried to read its history.
     Loaded stack: Its history was read and can show that a finding has ended, so its incidents may end.
@@ -111,7 +111,7 @@ class FleetSender:
 
     def send(
         self,
-        scope: StoredRecord[AlertState],
+        stored_state: StoredRecord[AlertState],
         updates: Iterable[Update],
         situation: Situation,
         finish: Callable[[AlertState, Collection[StackId]], AlertState] = lambda state, _: state,
@@ -119,17 +119,17 @@ class FleetSender:
         """Deliver updates, and note the stacks that the next delivery must consider again.
 
         Args:
-            scope: The fleet's claimed state.
+            stored_state: The fleet's claimed state.
             updates: The fleet's own, and those from `load_updates`.
             situation: See `decide`.
             finish: Changes the state further. It also gets the stacks whose alerts failed.
         """
-        scope = self._adopt_incidents(scope)
+        stored_state = self._adopt_incidents(stored_state)
         loaded: set[StackId | None] = set(self._loaded)
         if situation.is_run:
             loaded.add(None)  # The fleet's own record.
-        situation = replace(situation, loaded=loaded)
-        outcome = self._report(deliver(scope, updates, situation, self._context))
+        situation = replace(situation, loaded_stacks=loaded)
+        outcome = self._report(deliver(stored_state, updates, situation, self._context))
         failed = outcome.unsent | self._unreadable
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
 
@@ -141,8 +141,8 @@ class FleetSender:
             return finish(state.model_copy(update=lists), failed)
 
         try:
-            if outcome.scope.is_saved:
-                outcome.scope.update(update)
+            if outcome.sender_record.is_saved:
+                outcome.sender_record.update(update)
         except PublishError as error:
             self.errors.append(log_error(error))
         return outcome
@@ -160,7 +160,7 @@ class FleetSender:
         paths.update(map(build_stack_path, added))
         return sorted(paths)
 
-    def _adopt_incidents(self, scope: StoredRecord[AlertState]) -> StoredRecord[AlertState]:
+    def _adopt_incidents(self, stored_state: StoredRecord[AlertState]) -> StoredRecord[AlertState]:
         """Move the incidents that were stored with their stacks while S3 failed into the fleet's state."""
 
         def add(state: AlertState) -> AlertState:
@@ -173,12 +173,12 @@ class FleetSender:
             self._context.load_history(stack).update(lambda history: history.remove_incidents(names))
 
         try:
-            if scope.is_saved:
-                scope = scope.update(add)
+            if stored_state.is_saved:
+                stored_state = stored_state.update(add)
                 map_concurrently(remove, list(self._stack_incidents))
         except PublishError as error:
             self.errors.append(log_error(error))
-        return scope
+        return stored_state
 
     def _load_stack(self, stack: StackId) -> list[Update]:
         try:
@@ -195,7 +195,7 @@ class FleetSender:
         if history.sent.incidents:
             self._stack_incidents[stack] = history.sent.incidents
         # A stack that has left the fleet is in no reminder, and keeps no incident open.
-        return [update for update in updates if update.change != "open" or stack in self._owners]
+        return [update for update in updates if update.change != "unchanged" or stack in self._owners]
 
     def _load_report(self, key: str) -> StoredReport | None:
         """Return None if that fails. The alert is then sent without the values."""

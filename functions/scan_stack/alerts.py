@@ -42,7 +42,7 @@ def send_alerts(
     # A fleet can send only what is stored, so its scanner delivers a history that could not be saved.
     if context.event.fleet and scan.history.is_saved:
         errors = _request_fleet_delivery(context, scan.history.record, rules)
-        return DeliveryOutcome(scope=scan.history, errors=[*rules.errors, *errors])
+        return DeliveryOutcome(sender_record=scan.history, errors=[*rules.errors, *errors])
     return _deliver_directly(context, scan, rules)
 
 

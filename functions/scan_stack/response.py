@@ -5,7 +5,7 @@ from typing import Any, Final
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.findings.history import FindingHistory
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.updates import has_due_updates
+from driftwarden.notifications.updates import has_due_topic_updates
 from runtime.function import logger, redactor
 from scan_stack.storage import StoredScan
 
@@ -52,7 +52,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         "summary": document.summary.model_dump(by_alias=True),
         "report": report_key,
         "alerted": bool(alerts.sent) and not alerts.lacks_subscriber,
-        "repeat": has_confirmed_drift and not has_due_updates(history, only_topic=True),
+        "repeat": has_confirmed_drift and not has_due_topic_updates(history),
         "problems": errors,
     }
     logger.info("Scan completed", extra={"result": response})

@@ -4,7 +4,7 @@ A finding gets a numbered revision for each new value and each end. An edit is a
 a value or undid it. Other ends, such as a deploy or a revert, have no `Edit`.
 
 Each edit alerts, unless an ignore rule names its author or the finding is in one of two quiet states. The
-last alert (`SentAlert`) stores the state, and `complete_status` advances it:
+last alert (`SentAlert`) stores the state, and `complete_alert_record` advances it:
 
 - Known tool (`tool_role`). A nightly job changes a table's capacity. Its first edit alerts. Its second edit
   alerts too, and calls the job's role a tool. Only the weekly reminder counts that role's later edits.
@@ -107,14 +107,14 @@ class EditReview:
         return highest
 
     @property
-    def is_managed(self) -> bool:
+    def has_value_of_known_tool(self) -> bool:
         """Whether the last recorded value is that of an announced tool, so that it is reminded of weekly."""
         edit = self._revisions.find_edit(self._sent.revision)
         if edit is None or self._finding.level is SeverityLevel.CRITICAL:
             return False
         return bool(self._sent.tool_role) and edit.confirmed_role == self._sent.tool_role
 
-    def complete_status(self, status: SentAlert) -> SentAlert:
+    def complete_alert_record(self, status: SentAlert) -> SentAlert:
         """Return the record that replaces the last alert, with its next `tool_role` and `announced`.
 
         If the edits need no message, it keeps the time of the last alert, from which reminders count.

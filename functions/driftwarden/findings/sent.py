@@ -58,7 +58,7 @@ class ReminderCounts(ExtensibleModel):
     Attributes:
         deleted: Short-lived stacks.
         ended: Metadata findings.
-        automation: Changes and ends that tools caused, by `Update.automation`.
+        automation: Changes and ends that tools caused, by `Update.tool_edit_label`.
     """
 
     since: Timestamp

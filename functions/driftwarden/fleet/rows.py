@@ -63,7 +63,9 @@ def build_row(history: FindingHistory) -> StackRow:
 
 def _find_oldest_alerts(updates: Iterable[Update]) -> dict[str, str]:
     """Return the time of the oldest alert for each reminder period: a severity, or `weekly`."""
-    alerts = [(update.period, update.status.at) for update in updates if update.period]
+    alerts = [
+        (update.reminder_period, update.alert_record.at) for update in updates if update.reminder_period
+    ]
     # The last pair of each period wins, so the oldest is sorted last.
     return dict(sorted(alerts, reverse=True))
 

@@ -18,13 +18,17 @@ from driftwarden.reports.document import Notice
 
 ENDED_PROBLEM: Final = "ended"
 """The `Cause.rule` of a problem that has ended."""
+WEEKLY: Final = "weekly"
+"""The `Update.reminder_period` of what is known and unlikely to be fixed soon."""
 _METADATA_RULE: Final = "C-TEXT"
 
-Change: TypeAlias = Literal["new", "changed", "raised", "ended", "transient", "destroyed", "notice", "open"]
+Change: TypeAlias = Literal[
+    "new", "changed", "raised", "ended", "transient", "destroyed", "notice", "unchanged"
+]
 """How a fact differs from its last alert.
 
 A `transient` value was gone before it was sent. A `destroyed` finding is still open, but its stack is gone.
-An `open` one is unchanged, so it appears only in reminders.
+An `unchanged` one appears only in reminders.
 """
 
 
@@ -48,6 +52,21 @@ class Hold(StrEnum):
     SAME_CAUSE = "the same cause was just sent; more of it waits for up to five minutes"
     NEXT_RUN = "only a run sees all stacks with this cause"
     TOO_MANY = "ten messages about this file were sent in the last hour"
+
+
+class Silence(StrEnum):
+    """Why an update gets no message of its own. The value is stored as `SentAlert.grouping`."""
+
+    OTHER_ALERT = "cause"
+    """Another alert announces it, such as that about a new rule."""
+    TOOL_EDIT = "automation"
+    """The weekly reminder counts it."""
+    SHORT_LIVED_STACK = "deleted"
+    """The weekly reminder counts the stack's deletion."""
+    ACCOUNT_PROBLEM = "account"
+    """One problem stands for all stacks whose role cannot be assumed."""
+    KNOWN_METADATA = "reminder"
+    """Its owner already had an alert about the same change of a tag or description."""
 
 
 class Cause(NamedTuple):
@@ -102,14 +121,13 @@ class Update:
         stack: None for a fact of a fleet, an account or a rule file.
         owner: Whose topic gets it; "" for the shared one.
         id: Its key in `SentRecord`.
-        status: What is recorded once it is sent. For an `open` update, what was recorded.
+        alert_record: What is recorded once it is sent. For an `unchanged` update, what was recorded.
         item: The problem or notice, or the value of a `transient` finding.
         hold: Why its own facts keep it from being sent.
-        is_covered: Another alert announces it, such as that about a new rule. It is only recorded.
-        automation: If the weekly reminder only counts it: the tool's role, and what it changed.
+        needs_no_message: Another alert announces it, such as that about a new rule. It is only recorded.
+        tool_edit_label: If the weekly reminder only counts it: the tool's role, and what it changed.
         notes: Sentences about the authors of the finding's unsent edits.
-        period: Which reminder has it: a severity, or `weekly` at any severity. "" if none does.
-        is_initial: The stack's first scan found it.
+        reminder_period: Which reminder has it: a severity, or `weekly` at any severity. "" if none does.
         value_id: Identifies the value that a page is about.
         exit_status: The combined status of its stack's open findings.
     """
@@ -119,15 +137,15 @@ class Update:
     id: str
     change: Change
     cause: Cause
-    status: SentAlert
+    alert_record: SentAlert
     item: Problem | Notice | ConfirmedValue | None = None
     route: Route = Route.TOPIC
     hold: Hold | None = None
-    is_covered: bool = False
-    automation: str = ""
+    needs_no_message: bool = False
+    tool_edit_label: str = ""
     notes: tuple[str, ...] = ()
-    period: str = ""
-    is_initial: bool = False
+    reminder_period: str = ""
+    is_from_first_scan: bool = False
     variant: str = ""
     other_accounts: tuple[str, ...] = ()
     first_seen: str = ""
@@ -137,7 +155,7 @@ class Update:
     @property
     def is_due(self) -> bool:
         """Whether a sender has to send or record it, unless the policy holds it."""
-        return self.change != "open" and not self.hold
+        return self.change != "unchanged" and not self.hold
 
     @property
     def is_about_stack(self) -> bool:

@@ -1,15 +1,9 @@
 """Publishes and records the messages that are due. `deliver` is the only place that sends an alert.
 
-The scope of a delivery is the sender's own record: that of a fleet, a listed stack, an account or a rule
-file. A fleet also sends the updates of its stacks, and records each in that stack's history.
+The sender is a fleet, a listed stack, an account or a rule file. Its stored record has what it has sent.
 
 A message is recorded after it is published, so a crash can repeat an alert, but cannot lose it. A page is a
 message to the urgent topic. It opens an incident (see `incidents.py`).
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` one is only a reminder.
-    Silent: An update is recorded as sent without a message. A held one waits for a later delivery.
-    Claim: A mark in a shared record, which keeps other senders from sending the same updates.
 """
 
 from __future__ import annotations
@@ -20,14 +14,16 @@ from typing import TypeVar
 
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.sent import Incident
 from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.context import SenderContext
-from driftwarden.notifications.outcome import DeliveryOutcome
+from driftwarden.notifications.incidents import build_incident
+from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.publisher import Publisher
-from driftwarden.notifications.saving import Recorder
+from driftwarden.notifications.saving import DeliverySaver
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 
@@ -44,17 +40,17 @@ def deliver_shared(
     decision = decide(updates, record.sent, _complete_situation(situation, stored, context))
     is_due = decision.messages or decision.silent or decision.ended_members
     if not is_due:
-        return DeliveryOutcome(scope=stored)
+        return DeliveryOutcome(sender_record=stored)
     claimed = claim_record(stored, now)
     if claimed is None:
-        return DeliveryOutcome(scope=stored)
+        return DeliveryOutcome(sender_record=stored)
     # The claim may have loaded a newer record.
     updates = list_updates(claimed.record, now, routes=context.topics)
     return deliver(claimed, updates, situation, context)
 
 
 def deliver(
-    scope: StoredRecord[R],
+    sender_record: StoredRecord[R],
     updates: Iterable[Update],
     situation: Situation,
     context: SenderContext,
@@ -62,35 +58,69 @@ def deliver(
     """Decide what is due, publish it on each route and record it. One failure does not stop the rest.
 
     Args:
-        scope: The record of the fleet, listed stack, account or rule file. Its claim is released.
-        updates: Its own updates, and those of a fleet's stacks.
-        situation: See `decide`. `context` and `scope` supply its `routes` and `is_saved`. Only a fleet
-            sets `loaded`.
+        sender_record: The sender's stored record. If `claim_record` has reserved it, it is released.
+        updates: How its own facts, and those of a fleet's stacks, differ from their last alerts.
+        situation: See `decide`. `routes` and `is_saved` are set here. Only a fleet sets `loaded_stacks`.
         context: The topics, and the loaders of what the messages are about.
     """
-    situation = _complete_situation(situation, scope, context)
-    decision = decide(updates, scope.record.sent, situation)
-    outcome = DeliveryOutcome(scope=scope, held=decision.held)
+    situation = _complete_situation(situation, sender_record, context)
+    decision = decide(updates, sender_record.record.sent, situation)
+    errors = ErrorLog(context.redactor)
+    now = situation.now
 
-    publisher = Publisher(outcome, context, situation.now)
-    publisher.store_incidents(decision.messages)
-    publisher.publish(decision.messages)
-    publisher.close_incidents(decision.ended_members)
+    # The incidents are saved first, so that each gets its end even if this sender stops after the page.
+    pages = [message for message in decision.messages if message.incident]
+    pending_incidents = {page.incident: build_incident(page, now, is_pending=True) for page in pages}
+    stored, unsaved_incidents = _save_incidents(sender_record, pending_incidents, errors)
 
-    Recorder(publisher, outcome, context, situation.now).record(decision)
-    return outcome
+    publisher = Publisher(context, stored.record, now, errors)
+    published = publisher.publish(decision.messages)
+    opened_incidents = pending_incidents | published.received_incidents
+    for name in unsaved_incidents.keys() & published.received_incidents.keys():
+        unsaved_incidents[name] = unsaved_incidents[name].merge(published.received_incidents[name])
+    ended_members = publisher.close_incidents(decision.ended_members, opened_incidents)
+
+    saver = DeliverySaver(stored, decision, published, errors)
+    unsaved_stacks = saver.save_histories(context, unsaved_incidents)
+    saved = saver.save_sender_record(opened_incidents, ended_members, now)
+    return DeliveryOutcome(
+        sender_record=saved,
+        sent=published.messages,
+        held=decision.held,
+        unsent=saver.list_unpublished_stacks() | unsaved_stacks,
+        unsaved_incidents=unsaved_incidents,
+        errors=errors.errors,
+        failures=errors.failures,
+        has_failed=errors.has_failed,
+        lacks_subscriber=errors.lacks_subscriber,
+    )
 
 
-def _complete_situation(situation: Situation, scope: StoredRecord[R], context: SenderContext) -> Situation:
+def _save_incidents(
+    stored: StoredRecord[R], added: dict[str, Incident], errors: ErrorLog
+) -> tuple[StoredRecord[R], dict[str, Incident]]:
+    """Return the sender's record after the write, and the open incidents that S3 may lack."""
+    if not stored.is_saved:
+        return stored, dict(stored.record.add_incidents(added).sent.incidents)
+    try:
+        return stored.update(lambda record: record.add_incidents(added)), {}
+    except Exception as error:
+        errors.add_failure(error)
+        return stored, dict(added)
+
+
+def _complete_situation(
+    situation: Situation, sender_record: StoredRecord[R], context: SenderContext
+) -> Situation:
     """Add the routes, and what is known to be stored."""
-    incidents = scope.record.sent.incidents.values()
+    incidents = sender_record.record.sent.incidents.values()
     is_pending = any(member.is_pending for incident in incidents for member in incident.members)
     situation = replace(situation, routes=context.topics, retries_pages=is_pending and context.has_pager())
-    if not scope.is_saved:
+    if not sender_record.is_saved:
         # A fleet that cannot store its own record still has the stored histories, but not its incidents.
-        return replace(situation, is_saved=bool(situation.fleet), loaded=())
+        return replace(situation, is_saved=bool(situation.fleet), loaded_stacks=())
     if situation.fleet:
         return situation
-    if isinstance(scope.record, FindingHistory):
-        return replace(situation, loaded={scope.record.stack_id})
-    return replace(situation, loaded={None})
+    if isinstance(sender_record.record, FindingHistory):
+        return replace(situation, loaded_stacks={sender_record.record.stack_id})
+    return replace(situation, loaded_stacks={None})

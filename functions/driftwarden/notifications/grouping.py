@@ -1,7 +1,7 @@
 """Divides the updates that are due into messages, without I/O.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Cause: What the updates of several stacks can share, such as the same property of one resource type.
 """
 
@@ -34,7 +34,7 @@ class Message:
         owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
         interval: If it reminds of open updates: the longest reminder interval that it covers.
         counts: What a weekly reminder only counts.
-        watched: The numbers of stacks and accounts that the fleet of an inventory watches.
+        watched_stack_count: For an inventory, the size of the fleet, with `watched_account_count`.
         incident: The name of the incident that a page opens.
     """
 
@@ -44,7 +44,8 @@ class Message:
     updates: list[Update]
     interval: timedelta | None = None
     counts: ReminderCounts | None = None
-    watched: tuple[int, int] = (0, 0)
+    watched_stack_count: int = 0
+    watched_account_count: int = 0
     incident: str = ""
 
     @property
@@ -100,7 +101,7 @@ def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator
     for key, group in group_by(updates, get_key).items():
         is_single = len({update.stack for update in group}) == 1 and group[0].stack is not None
         if is_single:
-            yield Message(route, owner, "", group)
+            yield Message(route, owner, UNGROUPED, group)
         elif key == "deleted":
             yield Message(route, owner, "deleted", group)
         else:

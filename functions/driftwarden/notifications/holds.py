@@ -1,10 +1,8 @@
-"""Decides whether an update is held for a later delivery, or is silent and never gets its own message.
+"""Decides whether the news about a finding, problem or notice waits, or never gets a message of its own.
 
-Terms:
-    Update: A finding, problem or notice, compared with its last alert. It is news if it differs.
-    Cause: What the updates of several stacks can share, such as the same property of one resource type.
-    Metadata: A tag or a description. A change to it is known once its owner had an alert about it.
-    Run: One scheduled pass over all stacks. Between runs, change events cause deliveries for single stacks.
+Both keep one change in many stacks from causing many alerts. For example, a script tags 200 stacks. Change
+events report them one at a time between the fleet's scheduled runs. All share one `Cause`, so the first
+alerts, and the others are left to the reminder.
 """
 
 from __future__ import annotations
@@ -16,7 +14,7 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.sent import SentRecord
-from driftwarden.notifications.causes import Hold, Update, compute_id
+from driftwarden.notifications.causes import Hold, Silence, Update, compute_id
 from driftwarden.notifications.situation import Situation
 
 CAUSE_INTERVAL: Final = timedelta(minutes=5)
@@ -46,37 +44,34 @@ class HoldRules:
         recent = [at for at in sent.notice_times if not has_elapsed(at, situation.now, NOTICE_WINDOW)]
         self._has_too_many_notices = len(recent) >= _NOTICE_MESSAGES
 
-    def find_silence(self, update: Update) -> str:
-        """Return what stands in for an update's own message, or "" if it needs one. The first match applies.
-
-        - `cause`: Another alert announces it.
-        - `automation`, `deleted`: The weekly reminder counts a tool's edit, or a short-lived stack.
-        - `account`: One problem stands for all stacks whose role cannot be assumed.
-        - `reminder`: A known metadata change reached another stack, or ended while it is open elsewhere.
-        """
-        cause = update.cause
-        if update.is_covered:
-            return "cause"
-        if update.automation and not self._situation.alerts_every_scan(update):
-            return "automation"
+    def find_silence(self, update: Update) -> Silence | None:
+        """Return why an update never gets a message of its own. The first reason that applies is used."""
+        if update.needs_no_message:
+            return Silence.OTHER_ALERT
+        if update.tool_edit_label and not self._situation.alerts_every_scan(update):
+            return Silence.TOOL_EDIT
         if update.stack in self._only_counted_stacks:
-            return "deleted"
-        if self._situation.has_account_record and cause.is_role_failure:
-            return "account"
+            return Silence.SHORT_LIVED_STACK
+        if self._situation.has_account_record and update.cause.is_role_failure:
+            return Silence.ACCOUNT_PROBLEM
+        if self._repeats_known_metadata(update):
+            return Silence.KNOWN_METADATA
+        return None
+
+    def _repeats_known_metadata(self, update: Update) -> bool:
+        """Return whether an announced change reached another stack, or ended while it is open elsewhere."""
         if not self._is_known_metadata(update) or update.hold or self._situation.alerts_every_scan(update):
-            return ""
-        is_spread = update.change == "new" and update.stack not in self._situation.initial_stacks
-        is_partial_end = cause.kind == "ended" and (update.owner, cause.topic) in self._open_metadata
-        if is_spread or is_partial_end:
-            return "reminder"
-        return ""
+            return False
+        cause = update.cause
+        has_spread = update.change == "new" and update.stack not in self._situation.initial_stacks
+        has_partly_ended = cause.kind == "ended" and (update.owner, cause.topic) in self._open_metadata
+        return has_spread or has_partly_ended
 
     def find_hold(self, update: Update) -> Hold | None:
         """Return why an update must wait."""
         situation = self._situation
-        if update.hold and not (
-            update.hold in _HOLDS_SKIPPED_BY_EVERY_SCAN and situation.alerts_every_scan(update)
-        ):
+        is_released = update.hold in _HOLDS_SKIPPED_BY_EVERY_SCAN and situation.alerts_every_scan(update)
+        if update.hold and not is_released:
             return update.hold
         if update.change == "ended" and not situation.is_saved:
             # The stored record still has it as open and sent, so its return would not alert.
@@ -90,7 +85,7 @@ class HoldRules:
     def _find_hold_between_runs(self, update: Update) -> Hold | None:
         """Return why an update waits so that it can share a message with those of other stacks."""
         is_end_of_metadata = update.cause.kind == "ended" and self._is_known_metadata(update)
-        if update.is_initial or is_end_of_metadata or update.cause.kind == "destroyed":
+        if update.is_from_first_scan or is_end_of_metadata or update.cause.kind == "destroyed":
             return Hold.NEXT_RUN
         last_sent = self._sent.recent_causes.get(compute_id(*update.cause))
         is_recent = last_sent and not has_elapsed(last_sent, self._situation.now, CAUSE_INTERVAL)
@@ -99,6 +94,7 @@ class HoldRules:
         return Hold.SAME_CAUSE
 
     def _is_known_metadata(self, update: Update) -> bool:
+        """Return whether the owner had an alert about the same change of a tag or description."""
         key = compute_id(update.owner, update.cause.topic)
         return update.cause.is_metadata and key in self._sent.metadata_causes
 

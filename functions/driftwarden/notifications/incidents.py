@@ -1,13 +1,9 @@
 """Decides which incident a page opens, and when an incident ends, without I/O.
 
+A page is a message to the urgent topic, with updates about findings, problems or notices.
+
 The updates of one page are the members of one incident. The sender stores the incident before it publishes
 the page. If it then fails to record the page, it repeats it under the same name, which opens no other.
-
-Terms:
-    Page: A message to the urgent topic.
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
-    Pending member: Its page was not published, or the topic had no confirmed subscriber.
-    Brief member: Its value was already undone or hidden when it paged. It ends with the next run.
 """
 
 from __future__ import annotations
@@ -19,7 +15,7 @@ from typing import Final
 from driftwarden.core.model import StackId
 from driftwarden.findings.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route, Update, compute_id
-from driftwarden.notifications.grouping import Grouping, Message
+from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
 from driftwarden.reports.storage.keys import build_stack_path, encode_segment
 
 _MAX_LABEL_LENGTH: Final = 100
@@ -29,7 +25,7 @@ _MAX_LABEL_LENGTH: Final = 100
 def split_repeated_pages(
     updates: Sequence[Update],
     incidents: Mapping[str, Incident],
-    loaded: Collection[StackId | None],
+    loaded_stacks: Collection[StackId | None],
     *,
     retries_pages: bool,
 ) -> tuple[list[Message], list[Update]]:
@@ -38,35 +34,53 @@ def split_repeated_pages(
     Args:
         updates: All updates for the urgent topic.
         incidents: The sender's open incidents, by name.
-        loaded: The stacks whose facts are all among the updates. None stands for the fleet or account.
+        loaded_stacks: The stacks whose facts are all among the updates. None stands for the fleet or account.
         retries_pages: The urgent topic now has a subscriber, so pending members page again.
     """
-    name_by_value = {}
-    members = set()
-    pending = set()
-    for name, incident in incidents.items():
-        for member in incident.members:
-            name_by_value[member.stack, member.value_id] = name
-            members.add((member.stack, member.id))
-            if retries_pages and member.is_pending:
-                pending.add((name, member.stack, member.id))
-
+    index = _IncidentIndex(incidents)
     repeated: dict[str, list[Update]] = {}
     others = []
     for update in updates:
-        stack = _get_path(update.stack)
-        if update.change == "open":
-            # An unchanged update pages again only if nobody received it, or if its incident is missing. That
-            # happens when its stack returns to the fleet, or when the fleet's record was lost.
-            lacks_incident = update.stack in loaded and (stack, update.id) not in members
-            is_pending = (update.status.incident, stack, update.id) in pending
-            if is_pending or (lacks_incident and update.status.incident):
-                repeated.setdefault(update.status.incident, []).append(replace(update, change="new"))
-        elif (stack, update.value_id) in name_by_value:
-            repeated.setdefault(name_by_value[stack, update.value_id], []).append(update)
+        if update.change == "unchanged":
+            is_retry = retries_pages and index.is_pending(update)
+            # An incident is missing when its stack returns to the fleet, or the fleet's record was lost.
+            has_lost_incident = update.stack in loaded_stacks and index.is_incident_missing(update)
+            if is_retry or has_lost_incident:
+                repeated.setdefault(update.alert_record.incident, []).append(replace(update, change="new"))
+        elif name := index.find_by_value(update):
+            repeated.setdefault(name, []).append(update)
         else:
             others.append(update)
     return [_build_repeated_page(name, group) for name, group in repeated.items()], others
+
+
+class _IncidentIndex:
+    """Looks up updates among the members of the open incidents."""
+
+    def __init__(self, incidents: Mapping[str, Incident]) -> None:
+        self._names_by_value: dict[tuple[str, str], str] = {}
+        self._members: set[tuple[str, str]] = set()
+        self._pending: set[tuple[str, str, str]] = set()
+        for name, incident in incidents.items():
+            for member in incident.members:
+                self._names_by_value[member.stack, member.value_id] = name
+                self._members.add((member.stack, member.id))
+                if member.is_pending:
+                    self._pending.add((name, member.stack, member.id))
+
+    def find_by_value(self, update: Update) -> str | None:
+        """Return the name of the incident that the same value has opened."""
+        return self._names_by_value.get((_get_path(update.stack), update.value_id))
+
+    def is_pending(self, update: Update) -> bool:
+        """Return whether the update's page was not published, or its topic had no confirmed subscriber."""
+        return (update.alert_record.incident, _get_path(update.stack), update.id) in self._pending
+
+    def is_incident_missing(self, update: Update) -> bool:
+        """Return whether the update has opened an incident, but is a member of none."""
+        return (
+            bool(update.alert_record.incident) and (_get_path(update.stack), update.id) not in self._members
+        )
 
 
 def name_page(message: Message, fleet: str) -> Message:
@@ -94,7 +108,7 @@ def build_incident(page: Message, now: str, *, is_pending: bool) -> Incident:
             stack=_get_path(update.stack),
             id=update.id,
             value_id=update.value_id,
-            is_brief=not update.status.is_open,
+            is_brief=not update.alert_record.is_open,
             is_pending=is_pending,
         )
         for update in page.updates
@@ -105,7 +119,7 @@ def build_incident(page: Message, now: str, *, is_pending: bool) -> Incident:
 def find_ended_members(
     incidents: Mapping[str, Incident],
     updates: Sequence[Update],
-    loaded: Collection[StackId | None],
+    loaded_stacks: Collection[StackId | None],
     run_started: str,
 ) -> dict[str, list[IncidentMember]]:
     """Return the members that no longer keep their incident open, by its name.
@@ -113,10 +127,10 @@ def find_ended_members(
     Args:
         incidents: The sender's open incidents.
         updates: All updates for the urgent topic.
-        loaded: The stacks whose facts are all among the updates. Only their members can end.
+        loaded_stacks: The stacks whose facts are all among the updates. Only their members can end.
         run_started: When this run started; "" after an event.
     """
-    known = {_get_path(stack) for stack in loaded}
+    known = {_get_path(stack) for stack in loaded_stacks}
     current = {(_get_path(update.stack), update.id): update for update in updates}
     ended: dict[str, list[IncidentMember]] = {}
     for name, incident in incidents.items():
@@ -126,6 +140,7 @@ def find_ended_members(
             update = current.get((member.stack, member.id))
             if update and _keeps_open(update, member):
                 continue
+            # A brief member was already undone or hidden when it paged. Only the next run ends it.
             if member.is_brief and run_started < incident.paged_at:
                 continue
             ended.setdefault(name, []).append(member)
@@ -146,19 +161,21 @@ def _keeps_open(update: Update, member: IncidentMember) -> bool:
     if update.value_id == member.value_id:
         return True
     # If a brief member's finding returns, only its new incident stays open.
-    return update.status.is_open and not member.is_brief
+    return update.alert_record.is_open and not member.is_brief
 
 
 def _build_repeated_page(name: str, updates: list[Update]) -> Message:
     stacks = {update.stack for update in updates}
-    grouping: Grouping = ""
+    grouping: Grouping = UNGROUPED
     if len(stacks) > 1 or None in stacks:
         grouping = "cause"
     return _set_name(Message(Route.URGENT, "", grouping, updates), name)
 
 
 def _set_name(page: Message, name: str) -> Message:
-    updates = [replace(update, status=replace(update.status, incident=name)) for update in page.updates]
+    updates = [
+        replace(update, alert_record=replace(update.alert_record, incident=name)) for update in page.updates
+    ]
     return replace(page, updates=updates, incident=name)
 
 

@@ -6,14 +6,14 @@ import logging
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
-from driftwarden.core.errors import DriftwardenError, summarize_error
+from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.sent import Incident
 from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Update
-from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
+from driftwarden.secrets.redact import Redactor
 
 R = TypeVar("R", bound=FactRecord)
 
@@ -25,18 +25,18 @@ class DeliveryOutcome(Generic[R]):
     """What a delivery did. What was not sent or not recorded stays due.
 
     Attributes:
-        scope: The record of the fleet, listed stack, account or rule file afterwards.
+        sender_record: The record of the fleet, listed stack, account or rule file afterwards.
         sent: The messages that subscribers received, apart from those for chat.
         held: The updates that wait.
         unsent: The stacks that have an update that could not be sent or recorded, apart from those for chat.
-        unsaved_incidents: The open incidents that the stored `scope` may lack, by name.
+        unsaved_incidents: The open incidents that the stored `sender_record` may lack, by name.
         errors: Redacted messages.
         failures: Those `errors` that no other alert or alarm reports.
         has_failed: A message could not be published to an owner's, the shared or the urgent topic.
         lacks_subscriber: An owner's or the shared topic has no confirmed subscriber.
     """
 
-    scope: StoredRecord[R]
+    sender_record: StoredRecord[R]
     sent: list[Message] = field(default_factory=list)
     held: list[Update] = field(default_factory=list)
     unsent: set[StackId] = field(default_factory=set)
@@ -47,21 +47,33 @@ class DeliveryOutcome(Generic[R]):
     lacks_subscriber: bool = False
 
 
-class ErrorLog(Generic[R]):
-    """Logs the errors of a delivery, and adds them to its outcome."""
+@dataclass
+class ErrorLog:
+    """Logs and collects the errors of a delivery, for the fields of the same names in `DeliveryOutcome`."""
 
-    def __init__(self, outcome: DeliveryOutcome[R], context: SenderContext) -> None:
-        self._outcome = outcome
-        self._context = context
+    redactor: Redactor
+    errors: list[str] = field(default_factory=list)
+    failures: list[str] = field(default_factory=list)
+    has_failed: bool = False
+    lacks_subscriber: bool = False
+
+    def add_publish_error(self, error: Exception) -> None:
+        """Log why an alert, a page or the end of an incident was not published."""
+        if isinstance(error, NoSubscriber):
+            self.add(error)
+            self.lacks_subscriber = True
+        else:
+            self.add_failure(error)
+            self.has_failed = True
 
     def add_failure(self, error: Exception) -> None:
         """Log an error that no other alert or alarm reports."""
         text = self.add(error)
-        self._outcome.failures.append(text)
+        self.failures.append(text)
 
     def add(self, error: Exception) -> str:
-        """Log an error, add it to the outcome, and return its redacted message."""
-        text = self._context.redactor.sanitize_text(summarize_error(error))
-        self._outcome.errors.append(text)
+        """Log an error, and return its redacted message."""
+        text = self.redactor.sanitize_text(summarize_error(error))
+        self.errors.append(text)
         log.error("%s", text, exc_info=not isinstance(error, DriftwardenError))
         return text

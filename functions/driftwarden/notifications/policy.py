@@ -1,13 +1,10 @@
 """Decides which messages are due. `decide` is the only place that does, and it does no I/O.
 
+An update says how a finding, problem or notice differs from its last alert.
+
 An update with news has one of three outcomes. It is due, and goes into a message. It is held, and a later
 delivery decides again. Or it is silent, and is only recorded because another message stands for it. For
 example, a known tag that spreads to one more stack is left to the reminder.
-
-Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
-    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
-    Run: One scheduled pass over all stacks. Between runs, change events cause deliveries for single stacks.
 """
 
 from __future__ import annotations
@@ -16,7 +13,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from driftwarden.findings.sent import IncidentMember, SentRecord
-from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.causes import Route, Silence, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.holds import HoldRules
 from driftwarden.notifications.incidents import find_ended_members, split_repeated_pages
@@ -27,11 +24,11 @@ from driftwarden.notifications.situation import Situation
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What to do with each update that is not merely open.
+    """What to do with each update that is not unchanged.
 
     Attributes:
         messages: To publish, in this order.
-        silent: To record without a message. Each `status.grouping` says why.
+        silent: To record without a message. Each `alert_record.grouping` says why.
         held: To leave due, each with its `hold`.
         ended_members: Those that no longer keep their incident open, by its name.
     """
@@ -61,7 +58,7 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     """
     divided = _divide_updates(updates, situation)
     repeated_pages, urgent_news = split_repeated_pages(
-        divided.urgent, sent.incidents, situation.loaded, retries_pages=situation.retries_pages
+        divided.urgent, sent.incidents, situation.loaded_stacks, retries_pages=situation.retries_pages
     )
     news = [*divided.news, *urgent_news]
 
@@ -70,15 +67,15 @@ def decide(updates: Iterable[Update], sent: SentRecord, situation: Situation) ->
     silent: list[Update] = []
     held: list[Update] = []
     for update in news:
-        if grouping := rules.find_silence(update):
-            silent.append(_mark_silent(update, grouping))
+        if silence := rules.find_silence(update):
+            silent.append(_mark_silent(update, silence))
         elif hold := rules.find_hold(update):
             held.append(replace(update, hold=hold))
         else:
             due.append(update)
 
-    # A held change also has an `open` update, for reminders. If `every-scan` sends the change anyway, that
-    # update is dropped, so that the finding is not listed twice.
+    # A held change also has an `unchanged` update, for reminders. If `every-scan` sends the change anyway,
+    # that update is dropped, so that the finding is not listed twice.
     released = {(update.stack, update.id) for update in due if update.hold and update.route is not Route.CHAT}
     to_remind = [u for u in divided.unchanged if (u.stack, u.id) not in released]
     reminders = list(build_reminders(to_remind, sent, situation))
@@ -94,23 +91,23 @@ def _divide_updates(updates: Iterable[Update], situation: Situation) -> _Divided
         if update.route not in situation.routes:
             if update.route is Route.CHAT:
                 # Chat was turned off before it got this update, so the update is recorded as silent.
-                news.append(replace(update, is_covered=True))
+                news.append(replace(update, needs_no_message=True))
             continue
         if update.route is Route.URGENT:
             urgent.append(update)
-        elif update.change == "open":
+        elif update.change == "unchanged":
             unchanged.append(update)
         else:
             news.append(update)
     return _DividedUpdates(urgent, news, unchanged)
 
 
-def _mark_silent(update: Update, grouping: str) -> Update:
-    status = replace(update.status, grouping=grouping)
-    if grouping == "account":
+def _mark_silent(update: Update, silence: Silence) -> Update:
+    alert_record = replace(update.alert_record, grouping=silence.value)
+    if silence is Silence.ACCOUNT_PROBLEM:
         # The account's problem has its own reminders and its own end.
-        status = status.as_ended()
-    return replace(update, status=status)
+        alert_record = alert_record.as_ended()
+    return replace(update, alert_record=alert_record)
 
 
 def _find_ended_members(
@@ -121,4 +118,4 @@ def _find_ended_members(
     run_started = ""
     if situation.is_run:
         run_started = situation.run_started or situation.now
-    return find_ended_members(sent.incidents, urgent, situation.loaded, run_started)
+    return find_ended_members(sent.incidents, urgent, situation.loaded_stacks, run_started)

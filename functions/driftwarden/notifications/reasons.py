@@ -42,7 +42,7 @@ def explain_alerts(
     waiting = {}
     reminded = {}
     for update in updates:
-        if update.change == "open":
+        if update.change == "unchanged":
             reminded[update.id] = _explain_reminder(update, situation)
         else:
             waiting[update.id] = _explain_due(holds.get(update.id), situation, has_failed)
@@ -89,7 +89,7 @@ def _explain_due(hold: Hold | None, situation: Situation, has_failed: bool) -> s
 
 
 def _explain_reminder(update: Update, situation: Situation) -> str:
-    interval = situation.get_interval(update.period)
+    interval = situation.get_interval(update.reminder_period)
     if name := {DAY: "daily", WEEK: "weekly"}.get(interval):
         return f"It is in the {name} reminder."
     every = "scan"

@@ -4,7 +4,7 @@
 limits later messages: the times of reminders, the recent causes, and the counts for the weekly reminder.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Cause: What the updates of several stacks can share, such as the same property of one resource type.
     Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
     Metadata: A tag or a description.
@@ -22,10 +22,10 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.facts import FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.sent import IncidentMember, ReminderCounts, SentRecord
-from driftwarden.notifications.causes import Route, Update, compute_id
-from driftwarden.notifications.comparison import get_notice_id, get_sent_alerts
+from driftwarden.notifications.causes import Route, Silence, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.holds import CAUSE_INTERVAL, NOTICE_WINDOW
+from driftwarden.notifications.update_builder import get_notice_id, get_sent_alerts
 
 _MAX_AUTOMATION_LINES: Final = 20
 _METADATA_MEMORY: Final = timedelta(days=30)
@@ -48,13 +48,13 @@ def record_updates(
     routes = {route: dict(get_sent_alerts(record.sent, route)) for route in Route}
     # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
     for update, grouping in sorted(sent, key=_get_revision):
-        routes[update.route][update.id] = replace(update.status, grouping=grouping)
+        routes[update.route][update.id] = replace(update.alert_record, grouping=grouping)
 
     # The revision of each end or notice that all routes now have, by id.
     finished = {}
     for update, _ in sent:
-        if not update.status.is_open and update.id not in unsent_ids:
-            finished[update.id] = update.status.revision
+        if not update.alert_record.is_open and update.id not in unsent_ids:
+            finished[update.id] = update.alert_record.revision
     notices = [notice for notice in record.pending_notices if get_notice_id(notice) not in finished]
     problems = [problem for problem in record.problems if not _is_end_delivered(problem, finished)]
 
@@ -81,7 +81,7 @@ def record_updates(
 
 def _get_revision(entry: tuple[Update, str]) -> int:
     update, _ = entry
-    return update.status.revision
+    return update.alert_record.revision
 
 
 def _is_end_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
@@ -120,16 +120,8 @@ def record_messages(
     messages = [message for message in messages if message.route is not Route.CHAT]
     silent = [update for update in silent if update.route is not Route.CHAT]
     updates = [update for message in messages for update in message.updates]
-    counts = dict(sent.counts)
-    for message in messages:
-        if message.counts:
-            counts.pop(message.owner, None)
-    for update in silent:
-        if counted := _count_update(counts.get(update.owner) or ReminderCounts(since=now), update):
-            counts[update.owner] = counted
-
     recent_causes = _keep_recent(sent.recent_causes, now, CAUSE_INTERVAL)
-    for cause in {update.cause for update in updates if update.change != "open"}:
+    for cause in {update.cause for update in updates if update.change != "unchanged"}:
         recent_causes[compute_id(*cause)] = now
 
     times = [at for at in sent.notice_times if not has_elapsed(at, now, NOTICE_WINDOW)]
@@ -139,7 +131,7 @@ def record_messages(
     fields = {
         "reminders": _add_reminders(sent.reminders, messages, now),
         "chat_reminders": chat_reminders,
-        "counts": counts,
+        "counts": _track_counts(sent.counts, messages, silent, now),
         "recent_causes": recent_causes,
         "metadata_causes": _track_metadata(sent.metadata_causes, updates, silent, now),
         "notice_times": times,
@@ -147,15 +139,29 @@ def record_messages(
     return sent.model_copy(update=fields)
 
 
+def _track_counts(
+    known: Mapping[str, ReminderCounts], messages: Sequence[Message], silent: Sequence[Update], now: str
+) -> dict[str, ReminderCounts]:
+    """Return each owner's counts for the next weekly reminder. Those that were just sent start again."""
+    counts = dict(known)
+    for message in messages:
+        if message.counts:
+            counts.pop(message.owner, None)
+    for update in silent:
+        if counted := _count_update(counts.get(update.owner) or ReminderCounts(since=now), update):
+            counts[update.owner] = counted
+    return counts
+
+
 def _count_update(counts: ReminderCounts, update: Update) -> ReminderCounts | None:
     """Return the counts with an update that had no message, or None if no reminder counts it."""
     if update.cause.kind == "destroyed":
         return counts.model_copy(update={"deleted": counts.deleted + 1})
-    if update.status.grouping == "reminder" and update.cause.kind == "ended":
+    if update.alert_record.grouping == Silence.KNOWN_METADATA and update.cause.kind == "ended":
         return counts.model_copy(update={"ended": counts.ended + 1})
-    if update.status.grouping != "automation":
+    if update.alert_record.grouping != Silence.TOOL_EDIT:
         return None
-    label = update.automation
+    label = update.tool_edit_label
     if label not in counts.automation and len(counts.automation) >= _MAX_AUTOMATION_LINES:
         label = "Tools changed other properties"
     automation = counts.automation | {label: counts.automation.get(label, 0) + 1}

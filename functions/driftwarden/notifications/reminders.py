@@ -13,13 +13,12 @@ from typing import TypeAlias
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.grouping import group_by
 from driftwarden.findings.sent import SentRecord
-from driftwarden.notifications.causes import Route, Update
+from driftwarden.notifications.causes import WEEKLY, Route, Update
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.situation import DAY, WEEK, Situation
-from driftwarden.notifications.updates import WEEKLY
 
 OpenItem: TypeAlias = tuple[str, str, str]
-"""The owner, the `Update.period` and the time of the last alert of something that is still open."""
+"""The owner, the `Update.reminder_period` and the time of the last alert of something that is still open."""
 
 
 def find_due_reminders(
@@ -62,13 +61,13 @@ def build_reminders(updates: Sequence[Update], sent: SentRecord, situation: Situ
     """Yield a reminder of the unchanged `updates` for each route and owner that is due for one."""
 
     def get_period(update: Update) -> str:
-        is_every_scan = situation.alerts_every_scan(update) and update.status.grouping != "inventory"
+        is_every_scan = situation.alerts_every_scan(update) and update.alert_record.grouping != "inventory"
         if is_every_scan:
             return update.cause.level.value
-        return update.period
+        return update.reminder_period
 
     by_owner = group_by(updates, lambda update: update.owner)
-    items = {(update.owner, get_period(update), update.status.at) for update in updates}
+    items = {(update.owner, get_period(update), update.alert_record.at) for update in updates}
     for (route, owner), interval in sorted(find_due_reminders(items, sent, situation).items()):
         covered = [u for u in by_owner.get(owner, ()) if situation.get_interval(get_period(u)) <= interval]
         counts = None

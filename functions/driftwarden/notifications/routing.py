@@ -1,7 +1,7 @@
 """Arranges the due updates and reminders into the messages of each route, with pages first.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. It is news, or `open` if unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
     Listed stack: One that the configuration names. It belongs to no fleet.
 """
@@ -49,7 +49,7 @@ def _join_reminder(route: Route, news: Sequence[Update], reminder: Message) -> I
     news_ids = {update.id for update in news if route is Route.CHAT}
     still_open = [update for update in reminder.updates if update.id not in news_ids]
     for message in group_updates(route, reminder.owner, (*news, *still_open)):
-        has_reminder = any(update.change == "open" for update in message.updates)
+        has_reminder = any(update.change == "unchanged" for update in message.updates)
         if has_reminder:
             yield replace(message, interval=reminder.interval, counts=reminder.counts)
         else:
@@ -61,7 +61,7 @@ def _group_news(route: Route, owner: str, updates: list[Update], situation: Situ
     inventory = []
     others = []
     for update in updates:
-        is_first_result = update.is_initial or update.change == "notice"
+        is_first_result = update.is_from_first_scan or update.change == "notice"
         if update.stack in situation.initial_stacks and is_first_result and update.cause.kind != "destroyed":
             inventory.append(update)
         else:
@@ -71,4 +71,11 @@ def _group_news(route: Route, owner: str, updates: list[Update], situation: Situ
     if inventory:
         stacks = situation.watched_stacks
         accounts = {stack.account for stack in stacks}
-        yield Message(route, owner, "inventory", inventory, watched=(len(stacks), len(accounts)))
+        yield Message(
+            route,
+            owner,
+            "inventory",
+            inventory,
+            watched_stack_count=len(stacks),
+            watched_account_count=len(accounts),
+        )

@@ -6,7 +6,7 @@ A fleet saves the alerts about each stack in that stack's history, and everythin
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Generic, TypeVar
 
@@ -14,13 +14,15 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord, build_delivery_problem
 from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.sent import Incident, IncidentMember
+from driftwarden.findings.store import StoredRecord
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import select_members
-from driftwarden.notifications.outcome import DeliveryOutcome, ErrorLog
+from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.policy import Decision
-from driftwarden.notifications.publisher import Publisher
+from driftwarden.notifications.publisher import ChatResult, Published
 from driftwarden.notifications.recording import record_ended_members, record_messages, record_updates
 
 R = TypeVar("R", bound=FactRecord)
@@ -50,106 +52,116 @@ class _RecordUpdates:
         return record_updates(record, allowed, {update.id for update in self.unsent}, has_chat=has_chat)
 
 
-class Recorder(Generic[R]):
-    """Stores what a publisher has sent. If one record cannot be written, the others still are."""
+class DeliverySaver(Generic[R]):
+    """Saves the updates that were published, or that needed no message."""
 
     def __init__(
-        self, publisher: Publisher[R], outcome: DeliveryOutcome[R], context: SenderContext, now: str
+        self, sender_record: StoredRecord[R], decision: Decision, published: Published, errors: ErrorLog
     ) -> None:
-        self._publisher = publisher
-        self._outcome = outcome
-        self._context = context
-        self._now = now
-        self._errors = ErrorLog(outcome, context)
+        self._sender_record = sender_record
+        self._silent = decision.silent
+        self._published = published
+        self._errors = errors
 
-    def record(self, decision: Decision) -> None:
-        """Store what was sent or needed no message: first in a fleet's stacks, and then in the scope."""
-        delivered: dict[Update, str] = {}
-        published = [*self._outcome.sent, *self._publisher.chat_messages]
-        for message in published:
-            for update in message.updates:
-                delivered[update] = message.grouping
-        for update in decision.silent:
-            delivered[update] = update.status.grouping
+        sent = [*published.messages, *published.chat.messages]
+        self._failed = [message for message in decision.messages if message not in sent]
+        self._own_updates, self._updates_by_stack = _group_by_record(
+            sender_record.record, decision, sent, self._failed
+        )
 
-        failed: list[Update] = []
-        unpublished = [message for message in decision.messages if message not in published]
-        for message in unpublished:
-            failed.extend(message.updates)
+    def list_unpublished_stacks(self) -> set[StackId]:
+        """Return the stacks that have an alert or a page that could not be published."""
+        stacks: set[StackId] = set()
+        for message in self._failed:
             if message.route is not Route.CHAT:
-                self._outcome.unsent.update(update.stack for update in message.updates if update.stack)
+                stacks.update(update.stack for update in message.updates if update.stack)
+        return stacks
 
-        own, by_stack = self._group_by_record(delivered, failed + decision.held)
-        changed = [stack for stack, updates in by_stack.items() if updates.sent]
-        map_concurrently(lambda stack: self._record_stack(stack, by_stack[stack]), changed)
-        self._record_scope(own, decision.silent, unpublished)
+    def save_histories(
+        self, context: SenderContext, unsaved_incidents: Mapping[str, Incident]
+    ) -> set[StackId]:
+        """Update the histories of a fleet's stacks, and return the stacks for which that failed.
 
-    def _group_by_record(
-        self, delivered: dict[Update, str], unsent: Sequence[Update]
-    ) -> tuple[_RecordUpdates, dict[StackId, _RecordUpdates]]:
-        """Return the updates of the sender's own record, and those of each stack of a fleet."""
-        is_listed_stack = isinstance(self._outcome.scope.record, FindingHistory)
-        own = _RecordUpdates()
-        by_stack: dict[StackId, _RecordUpdates] = defaultdict(_RecordUpdates)
+        Each history also keeps its part of the incidents that the fleet could not save in its own record.
+        """
+        has_chat = self._published.chat.is_in_use
+        unsaved_stacks = set()
 
-        def select(update: Update) -> _RecordUpdates:
-            if is_listed_stack or update.stack is None:
-                return own
-            return by_stack[update.stack]
+        def save(stack: StackId) -> None:
+            updates = self._updates_by_stack[stack]
+            incidents = select_members(unsaved_incidents, stack)
+            try:
+                stored = context.load_history(stack)
+                stored.update(lambda old: updates.apply(old, has_chat=has_chat).add_incidents(incidents))
+            except Exception as error:
+                self._errors.add_failure(error)
+                unsaved_stacks.add(stack)
 
-        for update, grouping in delivered.items():
-            if update.change != "open":
-                select(update).sent.append((update, grouping))
-        for update in unsent:
-            select(update).unsent.append(update)
-        return own, by_stack
+        map_concurrently(save, [stack for stack, updates in self._updates_by_stack.items() if updates.sent])
+        return unsaved_stacks
 
-    def _record_stack(self, stack: StackId, updates: _RecordUpdates) -> None:
-        incidents = select_members(self._outcome.unsaved_incidents, stack)
-        try:
-            stored = self._context.load_history(stack)
-            stored.update(
-                lambda history: updates.apply(history, has_chat=self._publisher.has_chat).add_incidents(
-                    incidents
-                )
-            )
-        except Exception as error:
-            self._errors.add_failure(error)
-            self._outcome.unsent.add(stack)
+    def save_sender_record(
+        self, opened: Mapping[str, Incident], ended_members: Mapping[str, list[IncidentMember]], now: str
+    ) -> StoredRecord[R]:
+        """Update the sender's own record and its incidents, and release it for other senders."""
+        stored = self._sender_record
+        chat = self._published.chat
+        if not stored.is_saved:
+            return stored
+        has_changed = self._published.messages or self._silent or ended_members or chat.was_tried
+        if not has_changed and not stored.record.sent.claimed_at:
+            return stored
 
-    def _record_scope(
-        self, updates: _RecordUpdates, silent: Sequence[Update], failed: Sequence[Message]
-    ) -> None:
-        """Update the sender's own record, and release its claim."""
-        outcome = self._outcome
-        if not outcome.scope.is_saved:
-            return
-        has_tried_chat = self._publisher.chat_messages or self._publisher.chat_error
-        has_changed = outcome.sent or silent or self._publisher.ended_members or has_tried_chat
-        if not has_changed and not outcome.scope.record.sent.claimed_at:
-            return
-        received = list(outcome.sent)
-        if self._publisher.has_chat:
-            received += self._publisher.chat_messages
+        received = list(self._published.messages)
+        if chat.is_in_use:
+            received += chat.messages
 
         def change(record: R) -> R:
-            record = updates.apply(record, has_chat=self._publisher.has_chat).add_incidents(
-                self._publisher.opened_incidents
-            )
-            record = record_ended_members(record, self._publisher.ended_members)
-            sent = record_messages(record.sent, received, silent, self._now, failed)
-            sent = sent.model_copy(update={"claimed_at": ""})
-            return self._track_chat_problem(record.model_copy(update={"sent": sent}))
+            record = self._own_updates.apply(record, has_chat=chat.is_in_use)
+            record = record_ended_members(record.add_incidents(opened), ended_members)
+            sent = record_messages(record.sent, received, self._silent, now, self._failed)
+            released = sent.model_copy(update={"claimed_at": ""})
+            return _track_chat_problem(record.model_copy(update={"sent": released}), chat, now)
 
         try:
-            outcome.scope = outcome.scope.update(change)
+            return stored.update(change)
         except Exception as error:
             self._errors.add_failure(error)
+            return stored
 
-    def _track_chat_problem(self, record: R) -> R:
-        if not self._publisher.chat_messages and not self._publisher.chat_error:
-            return record
-        found = []
-        if self._publisher.chat_error:
-            found.append(build_delivery_problem(CHAT, self._publisher.chat_error, self._now))
-        return record.track_problems(found, lambda problem: problem.key == CHAT, self._now)
+
+def _group_by_record(
+    sender_record: FactRecord, decision: Decision, sent: Sequence[Message], failed: Sequence[Message]
+) -> tuple[_RecordUpdates, dict[StackId, _RecordUpdates]]:
+    """Return the updates of the sender's own record, and those of each stack of a fleet."""
+    is_listed_stack = isinstance(sender_record, FindingHistory)
+    own = _RecordUpdates()
+    by_stack: dict[StackId, _RecordUpdates] = defaultdict(_RecordUpdates)
+
+    def select(update: Update) -> _RecordUpdates:
+        if is_listed_stack or update.stack is None:
+            return own
+        return by_stack[update.stack]
+
+    groupings: dict[Update, str] = {}
+    for message in sent:
+        groupings.update(dict.fromkeys(message.updates, message.grouping))
+    for update in decision.silent:
+        groupings[update] = update.alert_record.grouping
+    for update, grouping in groupings.items():
+        if update.change != "unchanged":
+            select(update).sent.append((update, grouping))
+
+    unpublished = [update for message in failed for update in message.updates]
+    for update in (*unpublished, *decision.held):
+        select(update).unsent.append(update)
+    return own, by_stack
+
+
+def _track_chat_problem(record: R, chat: ChatResult, now: str) -> R:
+    if not chat.was_tried:
+        return record
+    found = []
+    if chat.error:
+        found.append(build_delivery_problem(CHAT, chat.error, now))
+    return record.track_problems(found, lambda problem: problem.key == CHAT, now)

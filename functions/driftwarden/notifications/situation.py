@@ -39,8 +39,8 @@ class Situation:
         open_metadata: The owner and topic of each open metadata finding that is not among the updates.
         has_account_record: A role that cannot be assumed is a problem there, and not in each stack.
         is_saved: False if the facts could not be stored.
-        loaded: The stacks whose stored facts are all among the updates. None stands for the record of the
-            fleet or account. An incident can end only for these.
+        loaded_stacks: The stacks whose stored facts are all among the updates. None stands for the record
+            of the fleet or account. An incident can end only for these.
         run_started: When a fleet's run started, if that is earlier than `now`.
         retries_pages: A page is pending, and the urgent topic now has a confirmed subscriber.
     """
@@ -57,12 +57,12 @@ class Situation:
     open_metadata: Collection[tuple[str, str]] = ()
     has_account_record: bool = False
     is_saved: bool = True
-    loaded: Collection[StackId | None] = ()
+    loaded_stacks: Collection[StackId | None] = ()
     run_started: str = ""
     retries_pages: bool = False
 
     def get_interval(self, period: str) -> timedelta:
-        """Return the time between the reminders of an `Update.period`."""
+        """Return the time between the reminders of an `Update.reminder_period`."""
         level = _LEVELS.get(period)
         if not level:
             return WEEK

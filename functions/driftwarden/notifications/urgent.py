@@ -3,8 +3,7 @@
 Three things page: a critical finding, a notice that a critical value is hidden, and stacks that could not be
 scanned for `RUNS_BEFORE_URGENT` runs (lost watch). A page opens an incident in the pager.
 
-An update's `value_id` identifies the value that paged, so that a repeated page joins the same incident. An
-update with `is_covered` is recorded without a message.
+An update's `value_id` identifies the value that paged, so that a repeated page joins the same incident.
 """
 
 from __future__ import annotations
@@ -15,12 +14,12 @@ from enum import Enum, auto
 from functools import partial
 
 from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.facts import RUNS_BEFORE_URGENT, Problem
+from driftwarden.findings.facts import RUNS_BEFORE_URGENT, FactRecord, Problem
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import SCAN_FAILURE_ID, ConfirmedValue, TrackedFinding
 from driftwarden.findings.sent import SentAlert
-from driftwarden.notifications.causes import Cause, Update, compute_id, get_cause
-from driftwarden.notifications.comparison import Comparison, is_live
+from driftwarden.notifications.causes import Cause, Route, Update, compute_id, get_cause
+from driftwarden.notifications.update_builder import UpdateBuilder, is_live
 from driftwarden.reports.document import Notice
 
 
@@ -38,76 +37,88 @@ class Urgency(Enum):
     """It has paged, and no longer keeps its incident open."""
 
 
-class UrgentComparison(Comparison):
-    """The updates for the urgent topic. An end is only recorded, because its incident sends the message."""
-
-    def list_updates(self) -> list[Update]:
-        updates: list[Update] = []
-        for problem in self._record.problems:
-            updates.extend(self._compare_problem(problem))
-
-        history = self._history
-        if history is None:
-            return updates
-        for notice in history.pending_notices:
-            if _is_urgent_notice(history, notice):
-                for update in self._compare_notice(notice):
-                    updates.append(replace(update, is_covered=False, value_id=compute_id(notice.fingerprint)))
-        for finding in history.findings:
-            updates.extend(self._compare_finding(history, finding))
+def list_urgent_updates(record: FactRecord, now: str) -> list[Update]:
+    """List the updates for the urgent topic. An end is only recorded, because its incident announces it."""
+    builder = UpdateBuilder(record, now, owner="", route=Route.URGENT)
+    updates: list[Update] = []
+    for problem in record.problems:
+        updates.extend(_compare_problem(builder, problem))
+    if not isinstance(record, FindingHistory):
         return updates
 
-    def _compare_problem(self, problem: Problem) -> Iterator[Update]:
-        sent = self._sent.get(problem.key)
-        cause = Cause(problem.severity, problem.kind, problem.summary)
-        create = partial(self._create, id=problem.key, cause=cause, item=problem, first_seen=problem.since)
-        status = SentAlert(revision=problem.revision, at=self._now)
-        value_id = compute_id(problem.key, problem.revision)
-        match _rate_problem(problem, sent):
-            case Urgency.NEW:
-                yield create(change="new", status=replace(status, level=problem.severity), value_id=value_id)
-            case Urgency.OPEN:
-                yield create(change="open", status=sent, value_id=value_id)
-            case Urgency.OVER:
-                yield create(change="ended", status=status, is_covered=True)
+    for notice in record.pending_notices:
+        if _is_urgent_notice(record, notice):
+            for update in builder.compare_notice(notice):
+                updates.append(
+                    replace(update, needs_no_message=False, value_id=compute_id(notice.fingerprint))
+                )
+    for finding in record.findings:
+        updates.extend(_compare_finding(builder, record, finding))
+    return updates
 
-    def _compare_finding(self, history: FindingHistory, finding: TrackedFinding) -> Iterator[Update]:
-        urgency = _rate_finding(history, finding)
-        if urgency is Urgency.NONE:
-            return
-        key = finding.revisions.id
-        value_id = compute_id(finding.key, finding.digest, finding.revisions.number)
-        if finding.timeline.was_suppressed:
-            # Withdrawing a rule answers the page about a hidden value, so that incident continues.
-            value_id = compute_id(finding.fingerprint)
-        if urgency is Urgency.NEW:
-            yield replace(self._describe_news(finding, self._sent.get(key)), hold=None, value_id=value_id)
-        elif urgency is Urgency.OPEN:
-            yield self._describe(finding, "open", get_cause(finding), self._sent[key], value_id=value_id)
-        elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
-            yield self._describe_brief(finding, value)
-        else:  # Urgency.OVER
-            status = self._build_closed_status(finding, self._sent[key].digest)
-            yield self._describe(finding, "ended", get_cause(finding), status, is_covered=True)
 
-    def _describe_brief(self, finding: TrackedFinding, value: ConfirmedValue) -> Update:
-        """Describe a critical value that is no longer urgent: it is gone, still open, or closed but live."""
-        status = self._build_closed_status(finding, value.digest)
-        cause = get_cause(finding)._replace(level=value.level)
-        if not is_live(finding) or value.digest != finding.digest:
-            update = self._describe_transient(finding, value, status)
-        elif finding.is_open:
-            update = self._describe(finding, "new", cause, status)
-        else:
-            update = self._describe(finding, "ended", cause, status)
-        return replace(update, value_id=compute_id(finding.key, value.digest, value.revision))
+def _compare_problem(builder: UpdateBuilder, problem: Problem) -> Iterator[Update]:
+    sent = builder.last_alerts.get(problem.key)
+    cause = Cause(problem.severity, problem.kind, problem.summary)
+    create = partial(builder.create, id=problem.key, cause=cause, item=problem, first_seen=problem.since)
+    alert_record = SentAlert(revision=problem.revision, at=builder.now)
+    value_id = compute_id(problem.key, problem.revision)
+    match _rate_problem(problem, sent):
+        case Urgency.NEW:
+            yield create(
+                change="new", alert_record=replace(alert_record, level=problem.severity), value_id=value_id
+            )
+        case Urgency.OPEN:
+            yield create(change="unchanged", alert_record=sent, value_id=value_id)
+        case Urgency.OVER:
+            yield create(change="ended", alert_record=alert_record, needs_no_message=True)
 
-    def _build_closed_status(self, finding: TrackedFinding, paged_digest: str) -> SentAlert:
-        """Remember a paged value that is still live, so that the notice of its suppression does not page."""
-        status = self._build_end_status(finding)
-        if is_live(finding) and finding.digest == paged_digest:
-            return replace(status, digest=paged_digest)
-        return status
+
+def _compare_finding(
+    builder: UpdateBuilder, history: FindingHistory, finding: TrackedFinding
+) -> Iterator[Update]:
+    urgency = _rate_finding(history, finding)
+    if urgency is Urgency.NONE:
+        return
+    key = finding.revisions.id
+    value_id = compute_id(finding.key, finding.digest, finding.revisions.number)
+    if finding.timeline.was_suppressed:
+        # Withdrawing a rule answers the page about a hidden value, so that incident continues.
+        value_id = compute_id(finding.fingerprint)
+    if urgency is Urgency.NEW:
+        yield replace(
+            builder.describe_news(finding, builder.last_alerts.get(key)), hold=None, value_id=value_id
+        )
+    elif urgency is Urgency.OPEN:
+        yield builder.describe(
+            finding, "unchanged", get_cause(finding), builder.last_alerts[key], value_id=value_id
+        )
+    elif value := _find_unpaged_value(history, finding):  # Urgency.BRIEF
+        yield _describe_brief(builder, finding, value)
+    else:  # Urgency.OVER
+        alert_record = _build_closed_record(builder, finding, builder.last_alerts[key].digest)
+        yield builder.describe(finding, "ended", get_cause(finding), alert_record, needs_no_message=True)
+
+
+def _describe_brief(builder: UpdateBuilder, finding: TrackedFinding, value: ConfirmedValue) -> Update:
+    """Describe a critical value that is no longer urgent: it is gone, still open, or closed but live."""
+    alert_record = _build_closed_record(builder, finding, value.digest)
+    cause = get_cause(finding)._replace(level=value.level)
+    if not is_live(finding) or value.digest != finding.digest:
+        update = builder.describe_past_value(finding, value, alert_record)
+    elif finding.is_open:
+        update = builder.describe(finding, "new", cause, alert_record)
+    else:
+        update = builder.describe(finding, "ended", cause, alert_record)
+    return replace(update, value_id=compute_id(finding.key, value.digest, value.revision))
+
+
+def _build_closed_record(builder: UpdateBuilder, finding: TrackedFinding, paged_digest: str) -> SentAlert:
+    """Remember a paged value that is still live, so that the notice of its suppression does not page."""
+    alert_record = builder.build_end_record(finding)
+    if is_live(finding) and finding.digest == paged_digest:
+        return replace(alert_record, digest=paged_digest)
+    return alert_record
 
 
 def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
@@ -116,7 +127,7 @@ def _rate_finding(history: FindingHistory, finding: TrackedFinding) -> Urgency:
     was_open = sent is not None and sent.is_open
     is_urgent = _is_urgent(history, finding, was_open=was_open)
     if _find_unpaged_value(history, finding) is None:
-        return _compare(is_urgent=is_urgent, was_open=was_open)
+        return _rate_transition(is_urgent=is_urgent, was_open=was_open)
     if is_urgent:
         return Urgency.NEW
     return Urgency.BRIEF
@@ -127,7 +138,7 @@ def _rate_problem(problem: Problem, sent: SentAlert | None) -> Urgency:
     was_open = sent is not None and sent.is_open
     has_lasted = was_open or problem.runs >= RUNS_BEFORE_URGENT
     is_urgent = problem.is_lost_watch and has_lasted and not problem.ended_at
-    return _compare(is_urgent=is_urgent, was_open=was_open)
+    return _rate_transition(is_urgent=is_urgent, was_open=was_open)
 
 
 def _is_urgent_notice(history: FindingHistory, notice: Notice) -> bool:
@@ -162,7 +173,7 @@ def _is_urgent(history: FindingHistory, finding: TrackedFinding, *, was_open: bo
     return finding.level is SeverityLevel.CRITICAL
 
 
-def _compare(*, is_urgent: bool, was_open: bool) -> Urgency:
+def _rate_transition(*, is_urgent: bool, was_open: bool) -> Urgency:
     if is_urgent and was_open:
         return Urgency.OPEN
     if is_urgent:

@@ -44,7 +44,7 @@ class ScanAlert:
         self.new = self._find("new")
         self.changed = self._find("changed")
         self.raised = self._find("raised")
-        self.reminders = self._find("open")
+        self.reminders = self._find("unchanged")
         self.closed = tuple(history.findings_by_id[entry.id] for entry in self.document.closed)
         self.unnotified = (*self.new, *self.changed, *self.raised)
         self.listed = (*self.unnotified, *self.reminders)
@@ -91,8 +91,8 @@ class ScanTimeline:
         updates: list[tuple[Update, str]] = [
             (update, message.grouping) for message in sent for update in message.updates
         ]
-        updates += [(update, update.status.grouping) for update in decision.silent]
-        news = [pair for pair in updates if pair[0].change != "open"]
+        updates += [(update, update.alert_record.grouping) for update in decision.silent]
+        news = [pair for pair in updates if pair[0].change != "unchanged"]
         history = record_updates(history, news, {update.id for update in decision.held})
         history = history.model_copy(
             update={"sent": record_messages(history.sent, sent, decision.silent, now)}

@@ -123,5 +123,5 @@ def make_history(
 
 
 def make_update(change: Change = "new", cause: Cause = DRIFT, **fields: Any) -> Update:
-    fields = {"stack": A, "owner": "", "id": ID, "status": make_sent(cause.level), **fields}
+    fields = {"stack": A, "owner": "", "id": ID, "alert_record": make_sent(cause.level), **fields}
     return Update(change=change, cause=cause, **fields)

@@ -124,5 +124,5 @@ def test_verdict(case: EditReview, verdict: Verdict) -> None:
     ],
 )
 def test_role_is_recorded_as_a_tool_only_if_the_alert_says_so(case: EditReview, role: str) -> None:
-    assert case.complete_status(FIRST).tool_role == role
+    assert case.complete_alert_record(FIRST).tool_role == role
     assert any("looks like automation" in note for note in case.iter_notes()) == bool(role)

@@ -11,11 +11,11 @@ import pytest
 from driftwarden.findings.facts import AccountRecord
 from driftwarden.findings.sent import SentAlert, SentRecord
 from driftwarden.notifications.causes import Hold, Route, Update
-from driftwarden.notifications.comparison import get_notice_id
 from driftwarden.notifications.delivery import deliver
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.recording import record_updates
 from driftwarden.notifications.situation import Situation
+from driftwarden.notifications.update_builder import get_notice_id
 from driftwarden.notifications.updates import list_updates
 from tests.support.notifications.builders import (
     DESTROYED,
@@ -35,7 +35,7 @@ from tests.support.notifications.memory_sender import MemorySender
 
 LISTED: Final = Situation(now=NOW, routes=(Route.CHAT, Route.TOPIC))
 IN_CHAT: Final = make_update(route=Route.CHAT)
-OVERDUE: Final = make_update("open", period="high", status=make_sent(at=ago(days=2)))
+OVERDUE: Final = make_update("unchanged", reminder_period="high", alert_record=make_sent(at=ago(days=2)))
 NOTICE_ID: Final = get_notice_id(NOTICE)
 
 
@@ -44,44 +44,46 @@ NOTICE_ID: Final = get_notice_id(NOTICE)
     [
         pytest.param({}, NOW, [False, False], id="unsent"),
         pytest.param({NOTICE_ID: make_sent()}, NOW, [False, False], id="recent"),
-        pytest.param({NOTICE_ID: OVERDUE.status, ID: OVERDUE.status}, NOW, [True, False], id="old"),
-        pytest.param({NOTICE_ID: OVERDUE.status}, "", [False, False], id="no time"),
+        pytest.param(
+            {NOTICE_ID: OVERDUE.alert_record, ID: OVERDUE.alert_record}, NOW, [True, False], id="old"
+        ),
+        pytest.param({NOTICE_ID: OVERDUE.alert_record}, "", [False, False], id="no time"),
     ],
 )
 def test_chat_skips_only_old_notices(on_topic: dict[str, SentAlert], now: str, covered: list[bool]) -> None:
     history = make_history(NOTICE, make_finding(HIGH), sent=SentRecord(alerts=on_topic, chat={}))
     assert [
-        update.is_covered for update in list_updates(history, now) if update.route is Route.CHAT
+        update.needs_no_message for update in list_updates(history, now) if update.route is Route.CHAT
     ] == covered
 
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "turned off": ([IN_CHAT], SentRecord(), Situation(now=NOW), "silent"),
-    "reminder": ([OVERDUE], SentRecord(), LISTED, "chat open, topic open"),
+    "reminder": ([OVERDUE], SentRecord(), LISTED, "chat unchanged, topic unchanged"),
     "chat was reminded": (
         [OVERDUE],
         SentRecord(chat_reminders={"": {"86400": EARLIER}}),
         LISTED,
-        "topic open",
+        "topic unchanged",
     ),
     "chat missed the reminder": (
         [OVERDUE],
         SentRecord(reminders={"": {"86400": EARLIER}}, chat_reminders={"": {}}),
         LISTED,
-        "chat open",
+        "chat unchanged",
     ),
     "both were reminded": ([OVERDUE], SentRecord(reminders={"": {"86400": EARLIER}}), LISTED, ""),
     "news replaces only its own reminder": (
         [IN_CHAT, OVERDUE, replace(OVERDUE, id="other")],
         SentRecord(),
         LISTED,
-        "chat new, chat open, topic open, topic open",
+        "chat new, chat unchanged, topic unchanged, topic unchanged",
     ),
     "news only for chat": (
         [replace(IN_CHAT, hold=Hold.DEPLOY), OVERDUE],
         SentRecord(),
         replace(LISTED, reminders={HIGH: timedelta(0)}),
-        "chat new, topic open",
+        "chat new, topic unchanged",
     ),
 }
 
@@ -104,7 +106,7 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
         ([OVERDUE], ("chat",), "reminders chat_reminders problem"),
         ([OVERDUE], (), "reminders"),
         ([OVERDUE], ("topic",), "chat_reminders"),
-        ([replace(IN_CHAT, cause=DESTROYED, is_covered=True)], (), "chat"),
+        ([replace(IN_CHAT, cause=DESTROYED, needs_no_message=True)], (), "chat"),
     ],
 )
 def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expected: str) -> None:
@@ -112,7 +114,7 @@ def test_recorded_fields(updates: list[Update], failing: tuple[str, ...], expect
     sender.failing = failing
     record = deliver(
         sender.store(make_history(make_finding(HIGH))), updates, LISTED, sender.context
-    ).scope.record
+    ).sender_record.record
     names = [
         name
         for name in ("alerts", "chat", "reminders", "chat_reminders", "counts")
@@ -139,5 +141,5 @@ def test_chat_is_reminded_once_while_the_topic_fails() -> None:
     sender.failing = ("topic",)
     stored = sender.store(make_history(make_finding(HIGH)))
     for _ in range(2):
-        stored = deliver(stored, [OVERDUE], LISTED, sender.context).scope
+        stored = deliver(stored, [OVERDUE], LISTED, sender.context).sender_record
     assert [request["TopicArn"] for request in sender.published] == [sender.context.topics[Route.CHAT]]

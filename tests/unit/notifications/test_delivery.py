@@ -17,7 +17,7 @@ from driftwarden.notifications.claims import claim_record
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
-from driftwarden.notifications.updates import has_due_updates, list_updates
+from driftwarden.notifications.updates import has_due_topic_updates, list_updates
 from tests.support.notifications.builders import (
     EARLIER,
     HIGH,
@@ -106,7 +106,7 @@ def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expect
     ]
     if any(message.route is Route.TOPIC for message in outcome.sent):
         words.insert(0, "sent")
-    if has_due_updates(history.load().record, only_topic=True):
+    if has_due_topic_updates(history.load().record):
         words.append("due")
     assert " ".join(words) == expected
 
@@ -132,11 +132,11 @@ def test_end_is_sent_only_from_a_stored_history(situation: Situation, is_saved: 
     [
         pytest.param(SentRecord(notice_times=[EARLIER]), [], 0, id="nothing happened"),
         pytest.param(CLAIMED, [], 1, id="the claim is released"),
-        pytest.param(SentRecord(), [make_update(cause=TAG, is_covered=True)], 2, id="silent update"),
+        pytest.param(SentRecord(), [make_update(cause=TAG, needs_no_message=True)], 2, id="silent update"),
         pytest.param(SentRecord(), [make_update(hold=Hold.DEPLOY)], 0, id="held update"),
         pytest.param(
             SentRecord(),
-            [make_update("open", status=make_sent(at=ago(days=8)))],
+            [make_update("unchanged", alert_record=make_sent(at=ago(days=8)))],
             1,
             id="a reminder changes no history",
         ),
@@ -155,7 +155,7 @@ def test_later_revision_is_not_recorded_before_a_transient_value(held: Update, i
     sender = MemorySender()
     history = sender.store(make_history(make_finding(HIGH)))
     outcome = deliver(history, [replace(held, hold=Hold.DEPLOY), make_update()], LISTED, sender.context)
-    assert (ID in outcome.scope.record.sent.alerts) is is_recorded
+    assert (ID in outcome.sender_record.record.sent.alerts) is is_recorded
 
 
 @pytest.mark.parametrize(
@@ -172,17 +172,17 @@ def test_chat_problem_ends_when_a_message_is_published(
     sender = MemorySender(Route.CHAT)
     sender.failing = failing
     history = sender.store(make_history(make_finding(HIGH), make_problem(key="chat"), sent=CLAIMED))
-    (problem,) = deliver(history, updates, LISTED, sender.context).scope.record.problems
+    (problem,) = deliver(history, updates, LISTED, sender.context).sender_record.record.problems
     assert (not problem.ended_at) is is_open
 
 
-@pytest.mark.parametrize("change", ["new", "open"])
+@pytest.mark.parametrize("change", ["new", "unchanged"])
 def test_message_about_thousands_of_stacks_loads_few_reports(change: Change) -> None:
     sender = MemorySender()
     history = sender.store(make_history(make_finding(HIGH), updated_at=NOW, scan_id="scan"))
     load_report = Mock(return_value=None)
     context = replace(sender.context, load_history=lambda _: history, load_report=load_report)
-    update = make_update(change, period="high", status=make_sent(at=ago(days=2)))
+    update = make_update(change, reminder_period="high", alert_record=make_sent(at=ago(days=2)))
     updates = [replace(update, stack=replace(A, name=f"Shop{number}")) for number in range(3_000)]
     (message,) = decide(updates, SentRecord(), FLEET).messages
     assert build_alert_document(message, AccountRecord(), context).stack_count == 3_000

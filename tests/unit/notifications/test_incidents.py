@@ -59,8 +59,8 @@ HIDDEN: Final = NOTICE.model_copy(update={"severity": CRITICAL, "fingerprint": E
 FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "critical": (make_history(EXPOSED), "new"),
     "high": (make_history(make_finding(HIGH), failed_scans=2), ""),
-    "paged": (make_history(EXPOSED, sent=PAGED), "open"),
-    "unreadable": (make_history(replace(EXPOSED, state=FindingState.UNKNOWN), sent=PAGED), "open"),
+    "paged": (make_history(EXPOSED, sent=PAGED), "unchanged"),
+    "unreadable": (make_history(replace(EXPOSED, state=FindingState.UNKNOWN), sent=PAGED), "unchanged"),
     "another value": (make_history(make_finding(CRITICAL, CRITICAL), sent=PAGED), "changed"),
     "fixed": (make_history(FIXED, sent=PAGED), "over"),
     "end recorded": (make_history(FIXED, sent=ANSWERED), ""),
@@ -73,7 +73,7 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "destroyed": (make_history(EXPOSED, sent=PAGED, destroyed_at=NOW), "over remembered"),
     "milder during a deploy": (
         make_history(make_finding(CRITICAL, level=HIGH, pending_since=NOW), sent=PAGED),
-        "open",
+        "unchanged",
     ),
     "unconfirmed": (make_history(make_finding(level=CRITICAL, pending_since=NOW)), ""),
     "fixed before its page": (make_history(FIXED), "brief transient"),
@@ -90,22 +90,22 @@ FACTS: Final[dict[str, tuple[FactRecord, str]]] = {
     "another critical notice": (make_history(HIDDEN.model_copy(update={"fingerprint": ""})), ""),
     "one failed scan": (make_history(FAILED, failed_scans=1), ""),
     "two failed scans": (make_history(FAILED, failed_scans=2), "new"),
-    "failed again before the end was sent": (make_history(FAILED, failed_scans=1, sent=PAGED), "open"),
+    "failed again before the end was sent": (make_history(FAILED, failed_scans=1, sent=PAGED), "unchanged"),
     "lost watch once": (make_history(make_problem(is_lost_watch=True), sent=ANSWERED), ""),
     "lost watch twice": (AccountRecord(problems=[make_problem(is_lost_watch=True, runs=2)]), "new"),
-    "lost watch paged": (make_history(make_problem(is_lost_watch=True), sent=PAGED), "open"),
+    "lost watch paged": (make_history(make_problem(is_lost_watch=True), sent=PAGED), "unchanged"),
     "watch is back": (make_history(make_problem(is_lost_watch=True, ended_at=NOW), sent=PAGED), "over"),
     "another problem": (make_history(make_problem(runs=2)), ""),
 }
 
 
 def format_update(update: Update) -> str:
-    if update.status.is_open:
+    if update.alert_record.is_open:
         return update.change
     text = f"brief {update.change}"
-    if update.is_covered:
+    if update.needs_no_message:
         text = "over"
-    if update.status.digest:
+    if update.alert_record.digest:
         text += " remembered"
     return text
 
@@ -119,7 +119,7 @@ def test_update(record: FactRecord, expected: str) -> None:
 @pytest.mark.parametrize("pins_value", [True, False])
 def test_team_is_not_told_again_of_a_value_that_a_rule_names(pins_value: bool) -> None:
     hidden = replace(NAMED, suppression=Suppression(kind=SuppressionKind.RULE, pins_value=pins_value))
-    assert list_updates(make_history(HIDDEN, suppressed=[hidden]), NOW)[0].is_covered is pins_value
+    assert list_updates(make_history(HIDDEN, suppressed=[hidden]), NOW)[0].needs_no_message is pins_value
 
 
 @pytest.mark.parametrize("was_suppressed", [True, False])
@@ -138,12 +138,12 @@ def make_incident(*stacks: StackId, **fields: bool) -> SentRecord:
 
 NEW: Final = make_update(route=Route.URGENT, value_id="1")
 IN_B: Final = replace(NEW, stack=B)
-OPEN: Final = replace(NEW, change="open", status=PAGED.urgent[ID])
-OVER: Final = replace(NEW, change="ended", is_covered=True, value_id="", status=make_sent(None))
+OPEN: Final = replace(NEW, change="unchanged", alert_record=PAGED.urgent[ID])
+OVER: Final = replace(NEW, change="ended", needs_no_message=True, value_id="", alert_record=make_sent(None))
 NONE: Final = SentRecord()
 BRIEF: Final = make_incident(A, is_brief=True)
-RUN: Final = Situation(now=NOW, fleet="shops", routes=(Route.URGENT,), loaded=(A, B, None))
-EVENT: Final = replace(RUN, is_run=False, loaded=(A,))
+RUN: Final = Situation(now=NOW, fleet="shops", routes=(Route.URGENT,), loaded_stacks=(A, B, None))
+EVENT: Final = replace(RUN, is_run=False, loaded_stacks=(A,))
 RETRY: Final = replace(RUN, retries_pages=True)
 
 DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
@@ -160,15 +160,15 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "another page is pending": ([OPEN], make_incident(A), RETRY, ""),
     "open without its incident": ([OPEN], NONE, RUN, "page old"),
     "problem without its incident": ([replace(OPEN, stack=None)], NONE, RUN, "page old cause"),
-    "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded=()), ""),
-    "paged by release 0.5.0": ([replace(OPEN, status=make_sent(at=ago(days=30)))], NONE, RUN, ""),
+    "incidents are unreadable": ([OPEN], NONE, replace(RUN, loaded_stacks=()), ""),
+    "paged by release 0.5.0": ([replace(OPEN, alert_record=make_sent(at=ago(days=30)))], NONE, RUN, ""),
     "over": ([OVER], make_incident(A), EVENT, "1 ended"),
     "other stacks were not read": ([OVER], make_incident(A, B), EVENT, "1 ended"),
     "no longer watched": ([], make_incident(A, B), RUN, "2 ended"),
     "no urgent topic": ([], make_incident(A), replace(RUN, routes=(Route.TOPIC,)), ""),
     "brief after an event": ([], BRIEF, EVENT, ""),
     "brief during a run": ([], BRIEF, replace(RUN, run_started=EARLIER), ""),
-    "brief and repeated": ([replace(NEW, status=OVER.status)], BRIEF, RUN, "page old"),
+    "brief and repeated": ([replace(NEW, alert_record=OVER.alert_record)], BRIEF, RUN, "page old"),
     "brief finding returns": ([replace(NEW, value_id="2")], BRIEF, RUN, "page A, 1 ended"),
     "brief after a run": ([], BRIEF, RUN, "1 ended"),
 }
@@ -252,11 +252,11 @@ def test_sender_without_an_urgent_topic_has_no_pager() -> None:
 def test_failed_end_of_an_accounts_incident_is_retried() -> None:
     sender = MemorySender(Route.URGENT)
     stored = sender.store(AccountRecord(problems=[make_problem(is_lost_watch=True, runs=2)]))
-    stored = deliver_shared(stored, Situation(now=NOW), sender.context).scope
+    stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_record
     stored = stored.update(lambda record: record.track_problems([], lambda _: True, NOW))
     for failing in (("urgent",), (), ()):
         sender.failing = failing
-        stored = deliver_shared(stored, Situation(now=NOW), sender.context).scope
+        stored = deliver_shared(stored, Situation(now=NOW), sender.context).sender_record
     assert list_states(sender) == "ALARM OK"
 
 

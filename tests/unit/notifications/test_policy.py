@@ -119,31 +119,31 @@ CASES: Final[dict[str, list[Step]]] = {
         Step({"B": TAG}, ["silent reminder: B new low"]),
         Step({"A": CLEAN}, ["silent reminder: A ended low"]),
         Step({}, [], 6 * DAY),
-        Step({}, ["topic reminder: B open low, 1 ended"], DAY),
+        Step({}, ["topic reminder: B unchanged low, 1 ended"], DAY),
         Step({"B": CLEAN}, ["topic: B ended low"]),
     ],
     "stacks that can no longer be listed are reminded of daily, and cleared": [
         Step({}, ["topic cause: fleet new high"], problems=[LOST_REGION]),
         Step({}, [], 23 * HOUR, problems=[LOST_REGION]),
-        Step({}, ["topic reminder: fleet open high"], problems=[LOST_REGION]),
+        Step({}, ["topic reminder: fleet unchanged high"], problems=[LOST_REGION]),
         Step({}, ["topic cause: fleet ended high"]),
         Step({}),
     ],
     "a failed scan is reminded of daily, and cleared": [
         Step({"A": FAILED}, ["topic: A new high"]),
         Step({"A": FAILED}, [], 23 * HOUR),
-        Step({"A": FAILED}, ["topic reminder: A open high"]),
+        Step({"A": FAILED}, ["topic reminder: A unchanged high"]),
         Step({"A": CLEAN}, ["topic: A ended high"]),
     ],
     "a region that was never readable is reminded of weekly": [
         Step({}, ["topic cause: fleet new medium"], problems=[NEW_REGION]),
         Step({}, [], 6 * DAY, problems=[NEW_REGION]),
-        Step({}, ["topic reminder: fleet open medium"], DAY, problems=[NEW_REGION]),
+        Step({}, ["topic reminder: fleet unchanged medium"], DAY, problems=[NEW_REGION]),
     ],
     "an unreadable resource is reminded of weekly": [
         Step({"A": UNREAD}, ["topic: A new high"]),
         Step({"A": UNREAD}, [], 6 * DAY),
-        Step({"A": UNREAD}, ["topic reminder: A open high"], DAY),
+        Step({"A": UNREAD}, ["topic reminder: A unchanged high"], DAY),
     ],
     "a deleted stack has one message": [
         Step({"A": MEDIUM}, ["topic: A new medium"]),
@@ -266,7 +266,9 @@ def format_decision(decision: Decision) -> Iterator[str]:
         if counts := message.counts:
             items += (f"{n} {name}" for name in ("deleted", "ended") if (n := getattr(counts, name)))
         yield f"{message.route} {message.grouping}".strip() + ": " + ", ".join(items)
-    yield from (f"silent {update.status.grouping}: {format_update(update)}" for update in decision.silent)
+    yield from (
+        f"silent {update.alert_record.grouping}: {format_update(update)}" for update in decision.silent
+    )
     yield from (
         f"held {update.hold and update.hold.name}: {format_update(update)}" for update in decision.held
     )
@@ -286,9 +288,11 @@ def record_decision(record: R, stack: StackId | None, decision: Decision) -> R:
     sent: list[tuple[Update, str]] = [
         (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
     ]
-    sent += ((update, update.status.grouping) for update in decision.silent)
+    sent += ((update, update.alert_record.grouping) for update in decision.silent)
     news = [
-        (update, grouping) for update, grouping in sent if update.stack == stack and update.change != "open"
+        (update, grouping)
+        for update, grouping in sent
+        if update.stack == stack and update.change != "unchanged"
     ]
     return record_updates(record, news, {update.id for update in decision.held})
 

@@ -9,12 +9,11 @@ from typing import Final
 import pytest
 
 from driftwarden.findings.sent import ReminderCounts, SentRecord
-from driftwarden.notifications.causes import Hold, Route, Update, compute_id
+from driftwarden.notifications.causes import WEEKLY, Hold, Route, Update, compute_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.reminders import find_due_reminders
 from driftwarden.notifications.situation import DAY, WEEK, Situation
-from driftwarden.notifications.updates import WEEKLY
 from tests.support.notifications.builders import (
     DESTROYED,
     DRIFT,
@@ -38,10 +37,10 @@ TAG_END: Final = make_update("ended", ENDED_TAG)
 DELETION: Final = make_update("notice", DESTROYED)
 RULE_CHANGE: Final = make_update("notice", stack=None)
 NO_ROLE: Final = make_update(cause=DRIFT._replace(rule="RoleNotAssumed"))
-INITIAL: Final = make_update(is_initial=True)
+INITIAL: Final = make_update(is_from_first_scan=True)
 HELD: Final = make_update(hold=Hold.DEPLOY)
-OPEN: Final = make_update("open", period="high")
-OVERDUE: Final = replace(OPEN, status=make_sent(at=ago(days=2)))
+OPEN: Final = make_update("unchanged", reminder_period="high")
+OVERDUE: Final = replace(OPEN, alert_record=make_sent(at=ago(days=2)))
 
 EMPTY: Final = SentRecord()
 KNOWN_TAG: Final = SentRecord(metadata_causes={compute_id("", TAG.topic): NOW})
@@ -59,8 +58,8 @@ WITH_ACCOUNT: Final = replace(RUN, has_account_record=True)
 OPEN_TAG: Final = replace(RUN, open_metadata=[("", TAG.topic)])
 
 CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
-    "missing route": ([replace(NEW, route=Route.URGENT, is_covered=True)], EMPTY, RUN, ""),
-    "covered": ([replace(NEW, is_covered=True)], EMPTY, RUN, "silent cause"),
+    "missing route": ([replace(NEW, route=Route.URGENT, needs_no_message=True)], EMPTY, RUN, ""),
+    "covered": ([replace(NEW, needs_no_message=True)], EMPTY, RUN, "silent cause"),
     "short-lived stack": ([DELETION], EMPTY, SHORT_LIVED, "silent deleted"),
     "short-lived stack with a tag": (
         [DELETION, NEW_TAG],
@@ -74,8 +73,8 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "role of an account": ([NO_ROLE], EMPTY, WITH_ACCOUNT, "silent account"),
     "role without an account record": ([NO_ROLE], EMPTY, RUN, "new"),
     "drift in an account": ([NEW], EMPTY, WITH_ACCOUNT, "new"),
-    "automation": ([replace(NEW, automation="a job")], EMPTY, RUN, "silent automation"),
-    "automation with every-scan": ([replace(NEW, automation="a job")], EMPTY, EVERY_SCAN, "new"),
+    "automation": ([replace(NEW, tool_edit_label="a job")], EMPTY, RUN, "silent automation"),
+    "automation with every-scan": ([replace(NEW, tool_edit_label="a job")], EMPTY, EVERY_SCAN, "new"),
     "tag spreads": ([NEW_TAG], KNOWN_TAG, RUN, "silent reminder"),
     "tag of another owner": ([replace(NEW_TAG, owner="team")], KNOWN_TAG, RUN, "new"),
     "tag with an override": ([make_update(cause=TAG._replace(is_metadata=False))], KNOWN_TAG, RUN, "new"),
@@ -84,9 +83,14 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "tag changes": ([make_update("changed", TAG)], KNOWN_TAG, EVENT, "changed"),
     "tag in a new stack": ([NEW_TAG], KNOWN_TAG, FIRST_RUN, "new"),
     "tag ends in one stack": ([TAG_END], KNOWN_TAG, OPEN_TAG, "silent reminder"),
-    "tag ends beside an open one": ([TAG_END, make_update("open", TAG)], KNOWN_TAG, RUN, "silent reminder"),
+    "tag ends beside an open one": (
+        [TAG_END, make_update("unchanged", TAG)],
+        KNOWN_TAG,
+        RUN,
+        "silent reminder",
+    ),
     "tag ends beside a raised one": (
-        [TAG_END, make_update("open", TAG._replace(is_metadata=False))],
+        [TAG_END, make_update("unchanged", TAG._replace(is_metadata=False))],
         KNOWN_TAG,
         RUN,
         "ended",
@@ -115,30 +119,35 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
     "deletion during the first run": ([DELETION], EMPTY, FIRST_RUN, "notice"),
     "two owners": ([NEW, replace(NEW, stack=B, owner="team")], EMPTY, RUN, "new, new"),
     "recently sent": ([OPEN], EMPTY, RUN, ""),
-    "reminder of a fleet": ([NEW, OVERDUE], EMPTY, RUN, "new, reminder open 1d"),
-    "reminder of a listed stack": ([NEW, OVERDUE], EMPTY, LISTED, "new open 1d"),
+    "reminder of a fleet": ([NEW, OVERDUE], EMPTY, RUN, "new, reminder unchanged 1d"),
+    "reminder of a listed stack": ([NEW, OVERDUE], EMPTY, LISTED, "new unchanged 1d"),
     "reminder beside a problem": (
         [replace(NEW, item=make_problem()), OVERDUE],
         EMPTY,
         LISTED,
-        "new, open 1d",
+        "new, unchanged 1d",
     ),
     "daily reminder omits weekly findings": (
-        [OVERDUE, replace(OVERDUE, period=WEEKLY)],
+        [OVERDUE, replace(OVERDUE, reminder_period=WEEKLY)],
         EMPTY,
         RUN,
-        "reminder open 1d",
+        "reminder unchanged 1d",
     ),
     "daily reminder omits counts": (
         [OVERDUE],
         SentRecord(counts={"": ReminderCounts(since=NOW)}),
         RUN,
-        "reminder open 1d",
+        "reminder unchanged 1d",
     ),
     "only counts": ([], COUNTED, LISTED, "reminder 7d counts"),
-    "weekly with every-scan": ([replace(OPEN, period=WEEKLY)], EMPTY, EVERY_SCAN, "reminder open 0d"),
+    "weekly with every-scan": (
+        [replace(OPEN, reminder_period=WEEKLY)],
+        EMPTY,
+        EVERY_SCAN,
+        "reminder unchanged 0d",
+    ),
     "inventory with every-scan": (
-        [replace(OPEN, period=WEEKLY, status=make_sent(grouping="inventory"))],
+        [replace(OPEN, reminder_period=WEEKLY, alert_record=make_sent(grouping="inventory"))],
         EMPTY,
         EVERY_SCAN,
         "",
@@ -149,7 +158,7 @@ CASES: Final[dict[str, tuple[list[Update], SentRecord, Situation, str]]] = {
         [OPEN],
         EMPTY,
         replace(EVERY_SCAN, is_run=False, fleet=""),
-        "open 0d",
+        "unchanged 0d",
     ),
 }
 
@@ -167,7 +176,7 @@ def format_message(message: Message) -> str:
 def test_decision(updates: list[Update], sent: SentRecord, situation: Situation, expected: str) -> None:
     decision = decide(updates, sent, situation)
     lines = [format_message(message) for message in decision.messages]
-    lines += [f"silent {update.status.grouping}" for update in decision.silent]
+    lines += [f"silent {update.alert_record.grouping}" for update in decision.silent]
     lines += [update.hold.name for update in decision.held if update.hold]
     assert ", ".join(lines) == expected
 
@@ -175,7 +184,7 @@ def test_decision(updates: list[Update], sent: SentRecord, situation: Situation,
 @pytest.mark.parametrize(("update", "is_open"), [(NO_ROLE, False), (NEW_TAG, True)])
 def test_only_the_account_reminds_of_its_role(update: Update, is_open: bool) -> None:
     (silent,) = decide([update], KNOWN_TAG, WITH_ACCOUNT).silent
-    assert silent.status.is_open is is_open
+    assert silent.alert_record.is_open is is_open
 
 
 @pytest.mark.parametrize(

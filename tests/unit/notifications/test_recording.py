@@ -11,10 +11,10 @@ import pytest
 from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.sent import ReminderCounts, SentRecord
 from driftwarden.notifications.causes import Route, Update, compute_id
-from driftwarden.notifications.comparison import get_notice_id
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.recording import record_messages, record_updates
 from driftwarden.notifications.situation import DAY
+from driftwarden.notifications.update_builder import get_notice_id
 from tests.support.notifications.builders import (
     DESTROYED,
     EARLIER,
@@ -32,7 +32,7 @@ from tests.support.notifications.builders import (
     make_update,
 )
 
-END: Final = make_update("ended", status=make_sent(None))
+END: Final = make_update("ended", alert_record=make_sent(None))
 NOTICE_SENT: Final = replace(END, id=get_notice_id(NOTICE))
 ENDED: Final = AccountRecord(problems=[make_problem(ended_at=NOW)])
 PENDING: Final = AccountRecord(pending_notices=[NOTICE])
@@ -63,7 +63,7 @@ def test_fact_is_kept_until_all_routes_have_it(
 
 
 def test_last_revision_of_each_stored_finding_is_recorded() -> None:
-    updates = [make_update(status=make_sent(revision=2)), make_update(), make_update(id="gone")]
+    updates = [make_update(alert_record=make_sent(revision=2)), make_update(), make_update(id="gone")]
     after = record_updates(make_history(make_finding(HIGH)), [(update, "cause") for update in updates], [])
     assert after.sent.alerts == {ID: make_sent(revision=2, grouping="cause")}
 
@@ -93,15 +93,15 @@ FIELDS: Final[dict[str, tuple[Message | Update, str, object, object]]] = {
     "unsent counts": (make_message(), "counts", {"": COUNTS}, {"": COUNTS}),
     "counted deletion": (DELETION, "counts", {"": COUNTS}, {"": ReminderCounts(since=EARLIER, deleted=2)}),
     "counted end": (
-        replace(TAG_END, status=IN_REMINDER),
+        replace(TAG_END, alert_record=IN_REMINDER),
         "counts",
         {},
         {"": ReminderCounts(since=NOW, ended=1)},
     ),
     "covered end": (TAG_END, "counts", {}, {}),
-    "a spread is not counted": (replace(NEW_TAG, status=IN_REMINDER), "counts", {}, {}),
+    "a spread is not counted": (replace(NEW_TAG, alert_record=IN_REMINDER), "counts", {}, {}),
     "sent cause": (make_message(NEW_TAG), "recent_causes", {"old": EARLIER}, {compute_id(*TAG): NOW}),
-    "reminded cause": (make_message(make_update("open")), "recent_causes", {"a": NOW}, {"a": NOW}),
+    "reminded cause": (make_message(make_update("unchanged")), "recent_causes", {"a": NOW}, {"a": NOW}),
     "notice of a file": (make_message(make_update("notice", stack=None)), "notice_times", [EARLIER], [NOW]),
     "notice of a stack": (make_message(make_update("notice")), "notice_times", [NOW], [NOW]),
     "problem of a fleet": (make_message(make_update(stack=None)), "notice_times", [], []),
@@ -140,7 +140,7 @@ def test_field(item: Message | Update, name: str, before: object, after: object)
 )
 def test_reminder_names_a_limited_number_of_routine_changes(known: int, label: str, is_named: bool) -> None:
     counts = ReminderCounts(since=NOW, automation={str(number): 0 for number in range(known)})
-    update = make_update(automation=label, status=make_sent(grouping="automation"))
+    update = make_update(tool_edit_label=label, alert_record=make_sent(grouping="automation"))
     after = record_messages(SentRecord(counts={"": counts}), [], [update], NOW)
     assert (after.counts[""].automation.get(label) == 1) is is_named
 

@@ -14,9 +14,9 @@ from driftwarden.findings.facts import AccountRecord, FactRecord
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.sent import SentAlert, SentRecord
-from driftwarden.notifications.causes import Route, Update
-from driftwarden.notifications.comparison import describe_transient, get_notice_id
-from driftwarden.notifications.updates import WEEKLY, has_due_updates, list_updates
+from driftwarden.notifications.causes import WEEKLY, Route, Update
+from driftwarden.notifications.update_builder import describe_transient, get_notice_id
+from driftwarden.notifications.updates import has_due_topic_updates, has_due_updates, list_updates
 from tests.support.notifications.builders import (
     CRITICAL,
     EARLIER,
@@ -46,7 +46,7 @@ GROUPED: Final = make_sent(grouping="cause")
 
 CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
     "unsent": (make_history(OPEN), "new"),
-    "sent": (make_history(OPEN, alert=SENT), "open"),
+    "sent": (make_history(OPEN, alert=SENT), "unchanged"),
     "open after a recorded end": (make_history(OPEN, alert=make_sent(None)), "new"),
     "without a confirmed value": (make_history(make_finding()), ""),
     "only listed": (make_history(change_finding(OPEN, is_drift=False)), ""),
@@ -90,10 +90,10 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
     ),
     "changed during a deploy": (
         make_history(make_finding(HIGH, pending_since=NOW, awaits_deployment=True), alert=SENT),
-        "changed DEPLOY, open",
+        "changed DEPLOY, unchanged",
     ),
     "problem": (AccountRecord(problems=[make_problem()]), "new"),
-    "problem sent": (make_history(make_problem(), alert=SENT), "open"),
+    "problem sent": (make_history(make_problem(), alert=SENT), "unchanged"),
     "problem got worse": (make_history(make_problem(revision=2), alert=SENT), "new"),
     "problem open after a recorded end": (make_history(make_problem(), alert=make_sent(None)), "new"),
     "problem ended": (make_history(ENDED_PROBLEM, alert=SENT), "ended"),
@@ -105,32 +105,40 @@ CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
     ),
     "notice": (AccountRecord(pending_notices=[NOTICE]), "notice"),
     "notice sent": (make_history(NOTICE, sent=SentRecord(alerts={get_notice_id(NOTICE): SENT})), ""),
-    "lowered after a grouped alert": (make_history(HIDDEN, OPEN, alert=GROUPED), "notice covered, open"),
-    "lowered after its own alert": (make_history(HIDDEN, OPEN, alert=SENT), "notice, open"),
+    "lowered after a grouped alert": (make_history(HIDDEN, OPEN, alert=GROUPED), "notice covered, unchanged"),
+    "lowered after its own alert": (make_history(HIDDEN, OPEN, alert=SENT), "notice, unchanged"),
     "lowered unsent": (make_history(HIDDEN, OPEN), "notice, new"),
-    "notice beside a grouped alert": (make_history(NOTICE, OPEN, alert=GROUPED), "notice, open"),
+    "notice beside a grouped alert": (make_history(NOTICE, OPEN, alert=GROUPED), "notice, unchanged"),
 }
 
 OLD: Final = make_sent(at=ago(days=1))
 FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
-    "period of a finding": (make_history(OPEN, alert=SENT), "period", "high"),
-    "period of an inventory": (make_history(OPEN, alert=make_sent(grouping="inventory")), "period", WEEKLY),
-    "period of a gap": (make_history(GAP, alert=SENT), "period", WEEKLY),
-    "period of a problem": (make_history(make_problem(), alert=SENT), "period", WEEKLY),
-    "period of lost watch": (make_history(make_problem(is_lost_watch=True), alert=SENT), "period", "high"),
-    "time after a new rating": (make_history(OPEN, alert=OLD), "status.at", EARLIER),
-    "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "status.at", NOW),
-    "time without a value": (make_history(make_finding(), alert=OLD), "status.at", OLD.at),
+    "period of a finding": (make_history(OPEN, alert=SENT), "reminder_period", "high"),
+    "period of an inventory": (
+        make_history(OPEN, alert=make_sent(grouping="inventory")),
+        "reminder_period",
+        WEEKLY,
+    ),
+    "period of a gap": (make_history(GAP, alert=SENT), "reminder_period", WEEKLY),
+    "period of a problem": (make_history(make_problem(), alert=SENT), "reminder_period", WEEKLY),
+    "period of lost watch": (
+        make_history(make_problem(is_lost_watch=True), alert=SENT),
+        "reminder_period",
+        "high",
+    ),
+    "time after a new rating": (make_history(OPEN, alert=OLD), "alert_record.at", EARLIER),
+    "time of a later alert": (make_history(OPEN, alert=make_sent(at=NOW)), "alert_record.at", NOW),
+    "time without a value": (make_history(make_finding(), alert=OLD), "alert_record.at", OLD.at),
     "time beside held news": (
         make_history(make_finding(HIGH, HIGH, pending_since=NOW), alert=OLD),
-        "status.at",
+        "alert_record.at",
         OLD.at,
     ),
-    "first scan": (make_history(change_finding(OPEN, is_initial=True)), "is_initial", True),
-    "later scan": (make_history(OPEN), "is_initial", False),
+    "first scan": (make_history(change_finding(OPEN, is_initial=True)), "is_from_first_scan", True),
+    "later scan": (make_history(OPEN), "is_from_first_scan", False),
     "first scan, sent": (
         make_history(change_finding(CHANGED, is_initial=True), alert=SENT),
-        "is_initial",
+        "is_from_first_scan",
         False,
     ),
     "variant": (make_history(change_finding(OPEN, variant="f")), "variant", "f"),
@@ -141,9 +149,9 @@ FIELDS: Final[dict[str, tuple[FindingHistory, str, object]]] = {
         "other_accounts",
         (),
     ),
-    "status of drift": (make_history(OPEN), "exit_status", 1),
-    "status of a gap": (make_history(GAP), "exit_status", 2),
-    "status of a listed value": (
+    "alert_record of drift": (make_history(OPEN), "exit_status", 1),
+    "alert_record of a gap": (make_history(GAP), "exit_status", 2),
+    "alert_record of a listed value": (
         make_history(NOTICE, change_finding(OPEN, is_drift=False)),
         "exit_status",
         0,
@@ -167,9 +175,9 @@ def format_change(update: Update) -> str:
     words: list[str] = [update.change]
     if update.hold:
         words.append(update.hold.name)
-    if update.is_covered:
+    if update.needs_no_message:
         words.append("covered")
-    if update.automation:
+    if update.tool_edit_label:
         words.append("automation")
     return " ".join(words)
 
@@ -192,7 +200,7 @@ def test_state_of_a_transient_value(finding: TrackedFinding, state: str) -> None
 def test_unsent_page_is_not_due_for_the_topic() -> None:
     history = make_history(make_finding(CRITICAL), alert=make_sent(CRITICAL))
     assert has_due_updates(history)
-    assert not has_due_updates(history, only_topic=True)
+    assert not has_due_topic_updates(history)
 
 
 def set_review(monkeypatch: pytest.MonkeyPatch, verdict: Verdict, **properties: bool) -> None:
@@ -205,7 +213,7 @@ LISTED_VALUE: Final = make_finding(key="other", is_drift=False)
 REVIEWS: Final[dict[str, tuple[FindingHistory, Verdict, str]]] = {
     "ignored author": (make_history(OPEN), Verdict.IGNORED, "new covered"),
     "routine": (make_history(OPEN), Verdict.ROUTINE, "new automation"),
-    "pending author": (make_history(CHANGED, alert=SENT), Verdict.AWAITS_AUTHOR, "changed AUTHOR, open"),
+    "pending author": (make_history(CHANGED, alert=SENT), Verdict.AWAITS_AUTHOR, "changed AUTHOR, unchanged"),
     "deploy": (make_history(make_finding(pending_since=NOW)), Verdict.IGNORED, "new DEPLOY"),
     "destroyed": (make_history(OPEN, destroyed_at=NOW), Verdict.IGNORED, "destroyed"),
     "switch": (make_history(RESOLVED, alert=SENT), Verdict.SWITCH, "ended SWITCHING"),
@@ -227,7 +235,7 @@ REVIEWS: Final[dict[str, tuple[FindingHistory, Verdict, str]]] = {
     "switch beside a problem": (
         make_history(make_problem(), RESOLVED, alert=SENT),
         Verdict.SWITCH,
-        "open, ended",
+        "unchanged, ended",
     ),
     "pending author beside a notice": (
         make_history(NOTICE, RESOLVED, alert=SENT),
@@ -247,13 +255,13 @@ def test_review(
 
 def test_switch_back_to_the_last_alert_is_only_recorded(monkeypatch: pytest.MonkeyPatch) -> None:
     set_review(monkeypatch, Verdict.SWITCH, is_back_at_last_alert=True)
-    assert list_for_topic(make_history(CHANGED, alert=SENT))[0].is_covered
+    assert list_for_topic(make_history(CHANGED, alert=SENT))[0].needs_no_message
 
 
 def test_value_of_a_tool_is_reminded_of_a_week_after_its_alert(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_review(monkeypatch, Verdict.NEWS, is_managed=True)
+    set_review(monkeypatch, Verdict.NEWS, has_value_of_known_tool=True)
     (update,) = list_for_topic(make_history(OPEN, alert=OLD))
-    assert (update.period, update.status.at) == (WEEKLY, OLD.at)
+    assert (update.reminder_period, update.alert_record.at) == (WEEKLY, OLD.at)
 
 
 def test_no_verdict_stops_a_page(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,7 +1,7 @@
 """Builds the `AlertDocument` of a message. One stack is a group of one.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Outline: The message's updates, sorted by cause. It has a `scan` only if it is about a single stack.
     Grouping: Why the updates share a message, such as `reminder`. Empty for one stack or rule file.
     Leading: The finding that the subject and the commands refer to.
@@ -48,18 +48,20 @@ _NAMES_PER_ENTRY: Final = 12
 _MAX_OTHER_ACCOUNTS: Final = 10
 
 
-def build_alert_document(message: Message, scope: FactRecord, context: SenderContext) -> AlertDocument:
+def build_alert_document(
+    message: Message, sender_record: FactRecord, context: SenderContext
+) -> AlertDocument:
     """Describe a message, with the longest lists that fit in an SNS message.
 
     Args:
         message: The updates to send.
-        scope: The record of the fleet, listed stack, account or rule file that sends them.
+        sender_record: The record of the fleet, listed stack, account or rule file that sends them.
         context: The sender's names and loaders.
     """
     rule_file = ""
     limits: Sequence[int] = _LIST_LIMITS
-    if isinstance(scope, RuleRecord) and any(update.change == "notice" for update in message.updates):
-        rule_file = scope.uri
+    if isinstance(sender_record, RuleRecord) and any(update.change == "notice" for update in message.updates):
+        rule_file = sender_record.uri
         limits = _RULE_FILE_LIMITS
     outline = Outline(message, AlertLoader(context), rule_file)
     entries = EntryBuilder(outline)
@@ -118,7 +120,7 @@ def _build_document(
         stack_count=len(outline.stacks),
         stacks=_list_stack_groups(outline.stacks[: limit * _NAMES_PER_ENTRY]),
         update_count=len(outline.updates),
-        updates=Counter(update.change for update in outline.updates if update.change != "open"),
+        updates=Counter(update.change for update in outline.updates if update.change != "unchanged"),
         severities=Counter(update.cause.level for update in outline.updates),
         causes=[_describe_cause(group, limit) for group in outline.causes[:limit]],
         leading_finding=leading_id,
@@ -213,7 +215,7 @@ def _describe_cause(group: Sequence[Update], limit: int) -> AlertCause:
     cause = group[0].cause
     stacks = list_stacks(group)
     names = []
-    if cause.kind == "destroyed" or (cause.is_critical and group[0].change != "open"):
+    if cause.kind == "destroyed" or (cause.is_critical and group[0].change != "unchanged"):
         names = [stack.name for stack in stacks[: limit * _NAMES_PER_ENTRY]]
     accounts = list(dict.fromkeys(account for update in group for account in update.other_accounts))
     return AlertCause(

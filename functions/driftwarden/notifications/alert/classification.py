@@ -1,7 +1,7 @@
 """Works out the `kind`, `severity`, `change` and `exitStatus` of an alert.
 
 An outline has the alert's updates: its findings, problems and notices. It has a `scan` only if the alert is
-about a single stack. An `open` update is an unchanged one in a reminder.
+about a single stack.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def get_kind(outline: Outline) -> AlertKind:
         return "failed"
     kinds = set()
     for update in outline.updates:
-        if scan and update.change == "open" and outline.is_unverified(update):
+        if scan and update.change == "unchanged" and outline.is_unverified(update):
             kinds.add("incomplete")
         else:
             kinds.add(update.cause.kind)

@@ -67,7 +67,7 @@ def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
     finding_id = finding.get_id(stack)
     report = outline.loader.load_report(stack, finding)
     # What a first scan finds is often the work of the stack's own tools, so nobody is invited to undo it.
-    is_inventory = "inventory" in (outline.grouping, update.status.grouping)
+    is_inventory = "inventory" in (outline.grouping, update.alert_record.grouping)
     if report is None or is_inventory or finding.state is FindingState.UNKNOWN:
         steps = _list_review_steps(stack, finding_id, deployment)
     else:

@@ -1,7 +1,7 @@
 """Fills the lists of an alert with its findings, problems and notices.
 
 Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
+    Update: A finding, problem or notice, compared with its last alert.
     Transient: A value that was gone before it was sent.
     Unverified: An open finding that the last scan could not check.
     Unlisted: An open finding of the stack that the message is not about.
@@ -120,7 +120,7 @@ class EntryBuilder:
         if finding is None:
             return False
         if update.change == "transient":
-            return not update.status.is_open and not finding.revisions.is_end_unchecked
+            return not update.alert_record.is_open and not finding.revisions.is_end_unchecked
         return update in self._outline.replaced_ends.values()
 
     def _add_unlisted(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
@@ -193,7 +193,7 @@ class EntryBuilder:
 
 def get_entry_update(outline: Outline, update: Update) -> EntryUpdate:
     """Return the `update` field of an entry."""
-    if update.change == "open":
+    if update.change == "unchanged":
         return "reminder"
     finding = outline.loader.load_finding(update)
     if update.change == "new" and finding and finding.timeline.was_suppressed:

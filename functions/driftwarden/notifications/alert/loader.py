@@ -18,8 +18,8 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import ConfirmedValue, TrackedFinding
 from driftwarden.notifications.causes import Update
-from driftwarden.notifications.comparison import describe_transient
 from driftwarden.notifications.context import SenderContext, StoredReport
+from driftwarden.notifications.update_builder import describe_transient
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.keys import build_report_key
 

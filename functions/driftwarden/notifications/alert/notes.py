@@ -34,7 +34,8 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
     message = outline.message
     levels = format_levels(update.cause.level for update in outline.updates)
     if outline.grouping == "inventory":
-        watched = f"Driftwarden now watches {format_extent(*message.watched)} in fleet {sender}."
+        extent = format_extent(message.watched_stack_count, message.watched_account_count)
+        watched = f"Driftwarden now watches {extent} in fleet {sender}."
         lines = [f"{watched} The first scan found {levels} in {len(outline.stacks):,} of them."]
         if any(update.cause.kind == "drift" for update in outline.updates):
             lines += _INVENTORY_NOTES

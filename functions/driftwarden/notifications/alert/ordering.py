@@ -16,7 +16,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackId
 from driftwarden.notifications.causes import Update
 
-_ONGOING_CHANGES: Final = ("new", "changed", "raised", "open")
+_ONGOING_CHANGES: Final = ("new", "changed", "raised", "unchanged")
 """The values of `Update.change` for a finding or problem that has not ended."""
 
 
@@ -67,4 +67,4 @@ def _list_first_of_each_stack(updates: Sequence[Update]) -> list[Update]:
 
 def _is_reminder(update: Update) -> bool:
     """Return whether nothing changed since the update's last alert."""
-    return update.change == "open"
+    return update.change == "unchanged"

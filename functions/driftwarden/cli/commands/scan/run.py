@@ -38,7 +38,7 @@ from driftwarden.notifications.sinks.sns import (
     is_confirmed,
     iter_subscriptions,
 )
-from driftwarden.notifications.updates import has_due_updates
+from driftwarden.notifications.updates import has_due_topic_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.latest import load_latest_reports
@@ -129,7 +129,7 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
     alert = "An alert was sent." if body["alerted"] else "No new alert was sent."
     if fleet:
         history = load_history(deployment.reports, report.stack_id).record
-        if has_due_updates(history, only_topic=True):
+        if has_due_topic_updates(history):
             alert = _describe_due_alert(deployment, fleet, history.owner)
     message = " ".join([alert, *body["problems"]])
     return ScanResult(name=report.stack, exit_status=report.exit_status, message=message, report=report)

@@ -1,10 +1,6 @@
-"""Builds the updates of one route. `updates.py` and `urgent.py` decide which ones a route needs.
+"""Builds an `Update` from a finding or notice, for one route: an owner's topic, chat, or the urgent topic.
 
-Terms:
-    Update: A finding, problem or notice, compared with its last alert. An `open` update is unchanged.
-    Route: Where a message goes: an owner's topic, chat, or the urgent topic, which pages.
-    Status: The `SentAlert` that is recorded once the update is sent.
-    Transient: A value that was gone before it was sent.
+`updates.py` and `urgent.py` decide which updates a route needs.
 """
 
 from __future__ import annotations
@@ -78,13 +74,17 @@ def find_hold(finding: TrackedFinding, sent: SentAlert | None) -> Hold | None:
     return None
 
 
-class Comparison:
-    """The facts of one record, and the alerts that one route has received."""
+class UpdateBuilder:
+    """Builds the updates of one stored record for one route.
+
+    Attributes:
+        last_alerts: What the route has received, by `Update.id`.
+        create: The constructor of `Update`, with the fields that all of these updates share.
+    """
 
     def __init__(self, record: FactRecord, now: str, owner: str, route: Route) -> None:
-        self._record = record
-        self._now = now
-        self._sent = get_sent_alerts(record.sent, route)
+        self.now = now
+        self.last_alerts = get_sent_alerts(record.sent, route)
 
         self._history: FindingHistory | None = None
         stack: StackId | None = None
@@ -93,72 +93,79 @@ class Comparison:
             self._history = record
             stack = record.stack_id
             exit_status = _compute_exit_status(record)
-        self._create = partial(Update, stack=stack, owner=owner, route=route, exit_status=exit_status)
+        self.create = partial(Update, stack=stack, owner=owner, route=route, exit_status=exit_status)
 
-    def _describe_news(self, finding: TrackedFinding, sent: SentAlert | None) -> Update:
+    def describe_news(self, finding: TrackedFinding, sent: SentAlert | None) -> Update:
+        """Return the update for an open finding that differs from its last alert, `sent`."""
         cause = get_cause(finding)
-        status = SentAlert(
+        alert_record = SentAlert(
             revision=finding.revisions.number,
-            at=self._now,
+            at=self.now,
             level=finding.level,
             digest=finding.digest,
         )
-        return self._describe(
+        return self.describe(
             finding,
             _classify_change(finding, cause, sent),
             cause,
-            status,
+            alert_record,
             hold=find_hold(finding, sent),
-            is_initial=finding.timeline.is_initial and sent is None,
+            is_from_first_scan=finding.timeline.is_initial and sent is None,
         )
 
-    def _build_end_status(self, finding: TrackedFinding) -> SentAlert:
-        return SentAlert(revision=finding.revisions.number, at=self._now)
+    def build_end_record(self, finding: TrackedFinding) -> SentAlert:
+        """Return what to record once the end of a finding is sent."""
+        return SentAlert(revision=finding.revisions.number, at=self.now)
 
-    def _describe_transient(
-        self, finding: TrackedFinding, value: ConfirmedValue, status: SentAlert
+    def describe_past_value(
+        self, finding: TrackedFinding, value: ConfirmedValue, alert_record: SentAlert
     ) -> Update:
+        """Return the update for a value that was gone before it was sent."""
         cause = get_cause(describe_transient(finding, value), is_transient=True)
-        return self._describe(finding, "transient", cause, status, item=value)
+        return self.describe(finding, "transient", cause, alert_record, item=value)
 
-    def _describe(
-        self, finding: TrackedFinding, change: Change, cause: Cause, status: SentAlert, **fields: Any
+    def describe(
+        self, finding: TrackedFinding, change: Change, cause: Cause, alert_record: SentAlert, **fields: Any
     ) -> Update:
+        """Return an update about a finding. `fields` are further fields of `Update`."""
         other_accounts = finding.value.other_accounts
         if cause.is_over:
             other_accounts = ()
-        return self._create(
+        return self.create(
             id=finding.revisions.id,
             change=change,
             cause=cause,
-            status=status,
+            alert_record=alert_record,
             variant=finding.value.variant or finding.digest,
             other_accounts=other_accounts,
             first_seen=finding.timeline.first_seen,
             **fields,
         )
 
-    def _compare_notice(self, notice: Notice) -> Iterator[Update]:
+    def compare_notice(self, notice: Notice) -> Iterator[Update]:
+        """Yield the update for a notice, unless the route has received it."""
         notice_id = get_notice_id(notice)
-        if notice_id in self._sent:
+        if notice_id in self.last_alerts:
             return
 
-        status = SentAlert(revision=0, at=self._now)
+        alert_record = SentAlert(revision=0, at=self.now)
         finding = None
         if self._history:
             finding = self._history.find_suppressed(notice)
 
         if finding:
             cause = get_cause(finding)._replace(level=notice.severity)
-            update = replace(self._describe(finding, "notice", cause, status, item=notice), id=notice_id)
+            update = replace(self.describe(finding, "notice", cause, alert_record, item=notice), id=notice_id)
         else:
             cause = Cause(notice.severity, "notice", notice.topic)
             if notice.kind == "stackDestroyed":
                 cause = cause._replace(kind="destroyed")
-            update = self._create(id=notice_id, change="notice", cause=cause, status=status, item=notice)
-        yield replace(update, is_covered=self._is_covered(notice))
+            update = self.create(
+                id=notice_id, change="notice", cause=cause, alert_record=alert_record, item=notice
+            )
+        yield replace(update, needs_no_message=self._is_told_by_rule_change(notice))
 
-    def _is_covered(self, notice: Notice) -> bool:
+    def _is_told_by_rule_change(self, notice: Notice) -> bool:
         """Return whether a notice needs no message, because the alert about the changed rule is enough.
 
         That is so if the rule names the hidden value, or if it lowers the severity of a value that had no
@@ -170,7 +177,7 @@ class Comparison:
         if hidden and hidden.suppression:
             return hidden.suppression.pins_value
         for finding in self._history.open_findings:
-            sent = self._sent.get(finding.revisions.id)
+            sent = self.last_alerts.get(finding.revisions.id)
             if sent and notice.fingerprint == f"{finding.key} {sent.digest}":
                 return bool(sent.grouping)
         return False

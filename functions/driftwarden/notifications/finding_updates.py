@@ -1,0 +1,201 @@
+"""Compares one finding with its last alert on an owner's topic or in chat, without I/O.
+
+Each new value and each end of a finding has a revision number, so an alert that is held or fails stays due.
+For example, a port is opened (revision 1) and closed (revision 2) while SNS is down. Neither was sent, so the
+result is a `transient` update with the severity of revision 1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cached_property
+
+from driftwarden.findings.automation import EditReview, Verdict
+from driftwarden.findings.model import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
+from driftwarden.findings.sent import SentAlert
+from driftwarden.notifications.causes import (
+    WEEKLY,
+    Hold,
+    Update,
+    get_cause,
+)
+from driftwarden.notifications.update_builder import UpdateBuilder, find_hold, is_live
+
+
+class FindingComparison:
+    """A finding, and the last alert about it that the builder's route has received."""
+
+    def __init__(self, builder: UpdateBuilder, finding: TrackedFinding) -> None:
+        self._builder = builder
+        self._finding = finding
+        self._last_alert = builder.last_alerts.get(finding.revisions.id)
+        self._was_open = self._last_alert is not None and self._last_alert.is_open
+        self._unsent_value = _find_unsent_value(finding, self._last_alert)
+
+    def list_updates(self) -> list[Update]:
+        """List the finding's news, and its entry for reminders if no news about its value is due."""
+        finding = self._finding
+        if finding.is_open:
+            past = [self._apply_authors(update) for update in self._iter_past_value()]
+            updates = [*past, *self._iter_open()]
+        else:
+            updates = [self._apply_authors(update) for update in self._iter_closed()]
+        return [*updates, *self._iter_settled_edits(updates)]
+
+    def list_updates_of_destroyed_stack(self) -> list[Update]:
+        """List the finding's last news. It is sent whoever made the edits."""
+        finding = self._finding
+        if not finding.is_open:
+            return list(self._iter_closed())
+
+        updates = list(self._iter_past_value())
+        if self._was_open or self._unsent_value:
+            closure = replace(finding.closure, remains_live=True)
+            removed = replace(finding, state=FindingState.REMOVED, closure=closure)
+            alert_record = self._builder.build_end_record(removed)
+            hold = find_hold(removed, None)
+            updates.append(
+                self._builder.describe(removed, "destroyed", get_cause(removed), alert_record, hold=hold)
+            )
+        return updates
+
+    def _iter_past_value(self) -> Iterator[Update]:
+        """Yield an unsent value that a less severe one has replaced."""
+        finding = self._finding
+        value = self._unsent_value
+        if value and value.digest != finding.digest and value.level.rank < finding.level.rank:
+            alert_record = SentAlert(
+                revision=value.revision, at=self._builder.now, level=value.level, digest=value.digest
+            )
+            yield self._builder.describe_past_value(finding, value, alert_record)
+
+    def _iter_open(self) -> Iterator[Update]:
+        finding = self._finding
+        if not finding.assessment.is_drift:
+            return
+
+        # An alert about an earlier end says nothing about the open finding.
+        last_alert = self._last_alert if self._was_open else None
+        is_unannounced = last_alert is None and finding.revisions.current is not None
+        if self._unsent_value or is_unannounced or finding.revisions.pending_since:
+            news = self._apply_authors(self._builder.describe_news(finding, last_alert))
+            yield news
+            if news.is_due:
+                return
+        if last_alert:
+            yield self._describe_unchanged(last_alert)
+
+    def _describe_unchanged(self, last_alert: SentAlert) -> Update:
+        finding = self._finding
+        has_value_of_known_tool = self._review.has_value_of_known_tool
+        current = finding.revisions.current
+        if (
+            current
+            and last_alert.at < current.seen_at
+            and not self._unsent_value
+            and not has_value_of_known_tool
+        ):
+            # A new release has rated it again, so its reminder interval starts again.
+            last_alert = replace(last_alert, at=current.seen_at)
+
+        period: str = finding.level.value
+        if (
+            has_value_of_known_tool
+            or last_alert.grouping == "inventory"
+            or finding.logical_id == COVERAGE_GAP_ID
+        ):
+            period = WEEKLY
+        return self._builder.describe(
+            finding, "unchanged", get_cause(finding), last_alert, reminder_period=period
+        )
+
+    def _iter_closed(self) -> Iterator[Update]:
+        finding = self._finding
+        if self._unsent_value and not is_live(finding):
+            # It ended before its value was sent, so one update tells of both.
+            alert_record = self._builder.build_end_record(finding)
+            yield self._builder.describe_past_value(finding, self._unsent_value, alert_record)
+            return
+
+        yield from self._iter_past_value()
+        has_only_setting_changed = not (finding.revisions.values and finding.end_reason)
+        if (self._was_open or self._unsent_value) and not has_only_setting_changed:
+            yield self._describe_end()
+
+    def _describe_end(self) -> Update:
+        finding = self._finding
+        was_value_sent = self._unsent_value is None
+        hold = find_hold(finding, self._last_alert)
+        if hold is None and was_value_sent and finding.revisions.is_end_unchecked:
+            hold = Hold.UNCHECKED
+
+        # One new rule can end a finding in many stacks. They are scanned at different times, so the ends of
+        # findings that shared an alert would repeat the alert about the rule all day.
+        needs_no_message = False
+        if self._last_alert and was_value_sent and finding.state is FindingState.IGNORED:
+            needs_no_message = bool(self._last_alert.grouping)
+
+        alert_record = self._builder.build_end_record(finding)
+        return self._builder.describe(
+            finding, "ended", get_cause(finding), alert_record, hold=hold, needs_no_message=needs_no_message
+        )
+
+    @cached_property
+    def _review(self) -> EditReview:
+        return EditReview(self._finding, self._last_alert, self._builder.now)
+
+    def _apply_authors(self, update: Update) -> Update:
+        """Return an update that waits, needs no message or has notes, depending on who made its edits."""
+        review = self._review
+        update = replace(update, alert_record=review.complete_alert_record(update.alert_record))
+        if review.verdict is Verdict.NEWS:
+            return replace(update, notes=tuple(review.iter_notes()))
+        if update.hold:
+            return update
+        if review.verdict in (Verdict.IGNORED, Verdict.ROUTINE) or review.is_back_at_last_alert:
+            return _silence(update, self._finding, review.verdict)
+        if review.verdict is Verdict.SWITCH:
+            return replace(update, hold=Hold.SWITCHING)
+        return replace(update, hold=Hold.AUTHOR)
+
+    def _iter_settled_edits(self, updates: list[Update]) -> Iterator[Update]:
+        """If an update awaits its author, yield a silent one for each older edit that needs no alert."""
+        waiting = [update for update in updates if update.hold is Hold.AUTHOR]
+        if not waiting:
+            return
+        for alert_record, verdict in self._review.list_settled():
+            settled = replace(waiting[0], alert_record=alert_record, hold=None)
+            yield _silence(settled, self._finding, verdict)
+
+
+def _find_unsent_value(finding: TrackedFinding, sent: SentAlert | None) -> ConfirmedValue | None:
+    """Return the most severe value that a scan confirmed after the last alert."""
+    if sent and sent.is_open and _was_replaced_by_ignored_value(finding, sent):
+        return None
+
+    # The values are in descending order of severity.
+    for value in finding.revisions.values:
+        if sent is None or value.revision > sent.revision:
+            return value
+    return None
+
+
+def _was_replaced_by_ignored_value(finding: TrackedFinding, sent: SentAlert) -> bool:
+    """Return whether the only revisions since an alert are a value that a rule hides, and the end.
+
+    The hidden value has a revision because its author was confirmed late, which the scanner handles in
+    `findings/ends.py`. A route that knows the value before it needs only the end.
+    """
+    if finding.state is not FindingState.OVERWRITTEN or finding.revisions.number != sent.revision + 2:
+        return False
+    edit = finding.revisions.find_edit(sent.revision + 1)
+    return edit is not None and edit.confirmed_role in edit.trusted_roles
+
+
+def _silence(update: Update, finding: TrackedFinding, verdict: Verdict) -> Update:
+    """Return an update that is recorded without a message. The weekly reminder counts a routine one."""
+    if verdict is Verdict.ROUTINE and update.stack:
+        location = f"{finding.logical_id}:{finding.path} in {update.stack.name}"
+        return replace(update, tool_edit_label=f"Role {update.alert_record.tool_role} changed {location}")
+    return replace(update, needs_no_message=True)
