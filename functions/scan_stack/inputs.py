@@ -47,7 +47,7 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
 
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),
-        revision=revision,
+        stack_revision=revision,
         services=dict.fromkeys(sorted(list_read_services(event, state)), format_precise_timestamp(started)),
         records=state.records,
         acceptances=state.acceptances,

@@ -134,7 +134,7 @@ def run_scan(
         document=build_report(context, report, is_partial=bool(selector)),
         owner=get_owner(context, state),
         inputs=replace(
-            inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, ends=snapshots.ends
+            inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, proved_ends=snapshots.ends
         ),
         attributor=Attributor(state=state, findings=report.findings, events=events, triggers=event.triggers),
         author_finder=_create_author_finder(event, events, snapshots, state),

@@ -44,7 +44,7 @@ class AuthorSource(Protocol):
 
 
 def track_authors(
-    before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, source: AuthorSource | None
+    before: FindingHistory, after: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
 ) -> FindingHistory:
     """Return the history `after` a scan, with an edit for each new revision, and with current authors.
 
@@ -52,17 +52,19 @@ def track_authors(
         before: The history before the scan.
         after: The history with the scan's findings and revisions.
         evidence: The scan.
-        source: None if the scan failed, or may not read event history.
+        event_history: None if the scan failed, or may not read event history.
     """
-    tracker = _AuthorTracker(before, evidence, source)
+    tracker = _AuthorTracker(before, evidence, event_history)
     findings = [tracker.update(finding) for finding in after.findings]
     suppressed = [tracker.update_author(finding) for finding in after.suppressed]
     return after.model_copy(update={"findings": findings, "suppressed": suppressed})
 
 
 class _AuthorTracker:
-    def __init__(self, before: FindingHistory, evidence: ScanEvidence, source: AuthorSource | None) -> None:
-        self._source = source
+    def __init__(
+        self, before: FindingHistory, evidence: ScanEvidence, event_history: AuthorSource | None
+    ) -> None:
+        self._event_history = event_history
         self._document = evidence.document
         self._now = evidence.document.finished_at
         self._next_scan_within = evidence.inputs.next_scan_within
@@ -86,9 +88,9 @@ class _AuthorTracker:
     def update_author(self, finding: TrackedFinding) -> TrackedFinding:
         """Return an open or suppressed finding with the author of its live value."""
         reported = self._reported.get(finding.key)
-        if self._source is None or reported is None or not self._needs_author(finding, reported):
+        if self._event_history is None or reported is None or not self._needs_author(finding, reported):
             return finding
-        author = self._source.find(reported)
+        author = self._event_history.find(reported)
         earlier_role = ""
         if earlier := finding.attribution.author:
             earlier_role = earlier.confirmed_role
@@ -121,9 +123,11 @@ class _AuthorTracker:
             return None
         edit = replace(edit, level=earlier[-1].level)
         # Who undid an edit matters only if a tool made it.
-        if self._source and finding.evidence.observation and earlier[-1].possible_role:
+        if self._event_history and finding.evidence.observation and earlier[-1].possible_role:
             path = parse_path(finding.path)
-            author = self._source.find_new(finding.logical_id, path, finding.evidence.observation.expected)
+            author = self._event_history.find_new(
+                finding.logical_id, path, finding.evidence.observation.expected
+            )
             edit = replace(edit, author=author)
         return edit
 
@@ -132,12 +136,14 @@ class _AuthorTracker:
         is_latest = edit.revision == finding.revisions.number
         if is_latest and _has_value_of_last_revision(finding):
             return self._describe_live_value(finding, edit)
-        if self._source is None or edit.author is None or edit.author.state is not AuthorState.PENDING:
+        if self._event_history is None or edit.author is None or edit.author.state is not AuthorState.PENDING:
             return edit
         last_seen = edit.seen_at
         if self._is_unchanged(finding, edit):
             last_seen = self._document.started_at
-        author = self._source.refresh(finding.logical_id, parse_path(finding.path), edit.author, last_seen)
+        author = self._event_history.refresh(
+            finding.logical_id, parse_path(finding.path), edit.author, last_seen
+        )
         return replace(edit, author=author)
 
     def _describe_live_value(self, finding: TrackedFinding, edit: Edit) -> Edit:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from driftwarden.core.findings import Suppression
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.digests import identify_value
-from driftwarden.findings.ends import find_end, find_routine, get_suppression
+from driftwarden.findings.ends import find_end, find_managing_tool_change, get_suppression
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.model import (
     END_REASONS,
@@ -19,7 +19,7 @@ from driftwarden.findings.model import (
 )
 from driftwarden.findings.parts import Closure
 from driftwarden.findings.revisions import (
-    discard_values,
+    skip_end_alert,
 )
 
 
@@ -37,7 +37,7 @@ def update_unreported(previous: TrackedFinding, evidence: ScanEvidence) -> Track
     """Return a stored finding that is in the scan's scope, but that the scan does not report as open."""
     # 1. It had already ended. If its resource is back in the stack, the scan can prove the value gone.
     if previous.state in END_REASONS:
-        proof = evidence.inputs.ends.get(previous.key)
+        proof = evidence.inputs.proved_ends.get(previous.key)
         if proof and proof.state is not previous.state and not proof.remains_live:
             return replace(previous, closure=replace(previous.closure, remains_live=False))
         return previous
@@ -63,14 +63,14 @@ def _apply_end(previous: TrackedFinding, end: FindingEnd, evidence: ScanEvidence
     if end.state is FindingState.IGNORED and _needs_no_end_alert(previous, suppression):
         # Either the operator changed the `undeclared` setting, or the alert about the new rule is enough.
         # The finding is new again once that is undone.
-        finding = discard_values(finding)
+        finding = skip_end_alert(finding)
     elif end.state is FindingState.RESOLVED:
-        routine = find_routine(evidence, previous)
+        routine = find_managing_tool_change(evidence, previous)
         if routine:
             suppression = routine.suppression
             if identify_value(routine) == previous.digest:
                 # Nothing happened in AWS. An earlier release did not know that the change is routine.
-                finding = discard_values(finding)
+                finding = skip_end_alert(finding)
 
     closure = Closure(end_note=end.note, remains_live=end.remains_live)
     return replace(finding, suppression=suppression, closure=closure)

@@ -72,7 +72,9 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
 def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) -> Mapping[str, str]:
     """Return the earlier coverage, or none if a difference from it would be no loss."""
     # Another release can name other gaps. They are no loss unless the stack changed too.
-    is_only_upgrade = history.coverage_release != __version__ and history.revision == evidence.inputs.revision
+    is_only_upgrade = (
+        history.coverage_release != __version__ and history.revision == evidence.inputs.stack_revision
+    )
     if is_only_upgrade or evidence.document.destroyed:
         return {}
     return history.coverage

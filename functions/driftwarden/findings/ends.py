@@ -3,11 +3,7 @@
 A finding that a scan does not report has not always ended: its resource may have been unreadable. So
 `find_end` needs a proof to close a finding. In later scans, `is_still_closed` only needs it to stay absent.
 
-Terms:
-    Proof: An entry of `ScanInputs.ends`. For example, the scan read the expected value again.
-    Suppression: The acceptance or ignore rule because of which a reported difference is not drift.
-    Routine change: One that the tool which manages the stack is known to make. A built-in rule hides it.
-    Replacing role: A role whose edits a rule ignores, and which wrote over the value of a finding.
+The proofs are in `ScanInputs.proved_ends`. For example, the scan read the expected value again.
 """
 
 from __future__ import annotations
@@ -38,14 +34,15 @@ def find_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | No
 
     1. An acceptance or a rule hides the live value. That needs no further proof.
     2. The resource was not compared, so nothing is proved.
-    3. It stands for a failed or incomplete scan, or is now a routine change. It is resolved.
-    4. The stack was destroyed, or the scan has a proof in `ScanInputs.ends`.
+    3. It stands for a failed or incomplete scan, or the tool that manages the stack is known to make this
+       change. It is resolved.
+    4. The stack was destroyed, or the scan has a proof in `ScanInputs.proved_ends`.
     """
     if hidden := _find_hidden_end(evidence, finding):
         return hidden
     if not evidence.was_compared(finding.logical_id):
         return None
-    if finding.is_scan_health or find_routine(evidence, finding):
+    if finding.is_scan_health or find_managing_tool_change(evidence, finding):
         return FindingEnd(FindingState.RESOLVED)
     return _find_proved_end(evidence, finding)
 
@@ -53,7 +50,7 @@ def find_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | No
 def _find_hidden_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
     """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
     if finding.is_open:
-        role = _find_replacing_role(evidence, finding)
+        role = _find_ignored_overwriter(evidence, finding)
         if role:
             return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
 
@@ -65,7 +62,7 @@ def _find_hidden_end(evidence: ScanEvidence, finding: TrackedFinding) -> Finding
 
 
 def _find_proved_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
-    end = evidence.inputs.ends.get(finding.key)
+    end = evidence.inputs.proved_ends.get(finding.key)
     if evidence.document.destroyed:
         # A finding without a path is about a deleted resource, so it leaves no live value behind.
         end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
@@ -116,9 +113,9 @@ def is_still_closed(evidence: ScanEvidence, finding: TrackedFinding) -> bool:
     is_ignored = SuppressionKind.RULE in _find_suppressions(evidence, finding)
     if finding.state is FindingState.IGNORED:
         return is_ignored
-    if _find_replacing_role(evidence, finding):
+    if _find_ignored_overwriter(evidence, finding):
         return True
-    is_absent = finding.key in evidence.inputs.ends or evidence.is_absent(finding)
+    is_absent = finding.key in evidence.inputs.proved_ends or evidence.is_absent(finding)
     return is_absent and not lacks_snapshot and not is_ignored
 
 
@@ -132,8 +129,8 @@ def get_suppression(
     return _find_suppressions(evidence, finding).get(kind)
 
 
-def find_routine(evidence: ScanEvidence, finding: TrackedFinding) -> Finding | None:
-    """Return the routine change that the scan reports in place of a finding, if any."""
+def find_managing_tool_change(evidence: ScanEvidence, finding: TrackedFinding) -> Finding | None:
+    """Return what the scan reports at a finding's path as routine for the tool that manages the stack."""
     for other in evidence.find_reported(finding):
         if other.suppression and other.suppression.managed_by:
             return other
@@ -145,7 +142,7 @@ def _find_suppressions(evidence: ScanEvidence, finding: TrackedFinding) -> dict[
     return {item.kind: item for item in found if item and not item.managed_by}
 
 
-def _find_replacing_role(evidence: ScanEvidence, finding: TrackedFinding) -> str:
+def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) -> str:
     """Return the role whose ignored value has replaced the finding's value, or ""."""
     for other in evidence.find_reported(finding):
         if not (other.suppression and other.suppression.author):

@@ -44,9 +44,9 @@ class ScanInputs:
         used_rules: Those that matched.
         lacks_rules: Whether the rule file is invalid and has no valid version.
         next_scan_within: The longest time until the next scan.
-        revision: The stack's revision.
+        stack_revision: Identifies the stack's deployed state.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
-        ends: How findings of the history ended, by key.
+        proved_ends: How findings of the history ended, by key.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
@@ -57,11 +57,11 @@ class ScanInputs:
     used_rules: Sequence[FileRule] = ()
     lacks_rules: bool = False
     next_scan_within: timedelta = timedelta()
-    revision: str = ""
+    stack_revision: str = ""
     services: Mapping[str, str] = field(default_factory=dict)
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
-    ends: Mapping[str, FindingEnd] = field(default_factory=dict)
+    proved_ends: Mapping[str, FindingEnd] = field(default_factory=dict)
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from driftwarden.findings.destroyed import close_if_destroyed
@@ -45,22 +45,19 @@ class _Marker:
         return f"{self.status} {self.severity_and_digest} {self.author_count}"
 
 
-def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFinding] = ()) -> FindingHistory:
+def queue_events(history: FindingHistory, suppressed_before: Sequence[TrackedFinding] = ()) -> FindingHistory:
     """Return the history with an event in `pending_events` for each change that the log lacks.
 
     Args:
         history: A finding history.
-        once_suppressed: Its `suppressed` findings before the last scan. Those that are gone have ended.
+        suppressed_before: Its `suppressed` findings before the last scan. Those that are gone have ended.
     """
-    findings = {finding.key: finding for finding in close_if_destroyed(history).findings}
-    suppressed = _index_suppressed(history, once_suppressed)
-    still_open = {key: finding for key, finding in findings.items() if finding.is_open}
-
+    suppressed = _index_suppressed(history, suppressed_before)
     last_markers = {key: _Marker.parse(text) for key, text in history.logged.items() if text}
+
     logged = {}
     lines_by_day = defaultdict(list)
-    # A key can be in several lists. An open finding wins over a suppressed one, and that over a closed one.
-    for key, finding in (findings | suppressed | still_open).items():
+    for key, finding in _index_current(history, suppressed).items():
         last = last_markers.get(key)
         is_logged_as_closed = last is not None and last.status != EventType.OPENED
         if is_logged_as_closed and not finding.is_open and key not in suppressed:
@@ -73,9 +70,14 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
         else:
             events = _derive_events_since(last, finding, history.updated_at)
         for time, event in events:
-            day = time[:10]
+            day = time[: len("YYYY-MM-DD")]
             lines_by_day[day].append(_format_line(history, finding, time, event))
 
+    return _add_pending(history, lines_by_day).model_copy(update={"logged": logged})
+
+
+def _add_pending(history: FindingHistory, lines_by_day: Mapping[str, list[str]]) -> FindingHistory:
+    """Return the history with the name and the body of one more log object for each day."""
     number = history.event_batches
     if lines_by_day:
         number += 1
@@ -85,16 +87,25 @@ def queue_events(history: FindingHistory, once_suppressed: Sequence[TrackedFindi
         # The digest keeps the name unique if the history, and with it the number, is lost.
         digest = hashlib.sha256(body.encode()).hexdigest()[:16]
         pending[f"{day}/{number:08}-{digest}"] = body
-    return history.model_copy(update={"logged": logged, "pending_events": pending, "event_batches": number})
+    return history.model_copy(update={"pending_events": pending, "event_batches": number})
+
+
+def _index_current(
+    history: FindingHistory, suppressed: dict[str, TrackedFinding]
+) -> dict[str, TrackedFinding]:
+    """Return one finding for each key. An open one wins over a suppressed one, and that over a closed one."""
+    findings = {finding.key: finding for finding in close_if_destroyed(history).findings}
+    still_open = {key: finding for key, finding in findings.items() if finding.is_open}
+    return findings | suppressed | still_open
 
 
 def _index_suppressed(
-    history: FindingHistory, once_suppressed: Sequence[TrackedFinding]
+    history: FindingHistory, suppressed_before: Sequence[TrackedFinding]
 ) -> dict[str, TrackedFinding]:
     """Return the suppressed findings by key. One that has left the list counts as resolved."""
     # A closed finding keeps its state, so only the `suppressed` list shows what becomes of it.
     suppressed = {}
-    for finding in once_suppressed:
+    for finding in suppressed_before:
         if finding.key in history.logged:
             timeline = replace(finding.timeline, since=history.updated_at)
             suppressed[finding.key] = replace(finding, state=FindingState.RESOLVED, timeline=timeline)
@@ -118,7 +129,7 @@ def _derive_first_events(finding: TrackedFinding, now: str) -> Iterator[tuple[st
         yield finding.timeline.first_seen, EventType.OPENED
     status = _get_status(finding)
     if status is not EventType.OPENED:
-        yield _get_closing_time(finding, now, is_same_status=False), status
+        yield _find_acceptance_time(finding, now) or finding.timeline.since, status
 
 
 def _derive_events_since(last: _Marker, finding: TrackedFinding, now: str) -> Iterator[tuple[str, EventType]]:
@@ -137,22 +148,21 @@ def _derive_events_since(last: _Marker, finding: TrackedFinding, now: str) -> It
         if status is EventType.OPENED and has_new_author:
             yield now, EventType.ATTRIBUTED
     elif status is not EventType.OPENED:
-        yield _get_closing_time(finding, now, is_same_status=is_same_status), status
+        seen_at = now if is_same_status else finding.timeline.since
+        yield _find_acceptance_time(finding, now) or seen_at, status
     elif is_same_status:
         yield now, EventType.CHANGED
     else:
         yield now, EventType.OPENED
 
 
-def _get_closing_time(finding: TrackedFinding, now: str, *, is_same_status: bool) -> str:
-    """Return when a finding ended or was suppressed. An acceptance has its own time, if that is plausible."""
+def _find_acceptance_time(finding: TrackedFinding, now: str) -> str | None:
+    """Return when a person accepted the finding, if that time is plausible."""
     if finding.state is FindingState.ACCEPTED and finding.suppression:
         accepted_at = finding.suppression.at
         if finding.timeline.first_seen <= accepted_at <= now:
             return accepted_at
-    if is_same_status:
-        return now
-    return finding.timeline.since
+    return None
 
 
 def _build_details(history: FindingHistory, finding: TrackedFinding, event: EventType) -> dict[str, str]:

@@ -106,7 +106,7 @@ def restate_value(finding: TrackedFinding, **fields: Any) -> TrackedFinding:
     return _revise(finding, values=(*revisions.values[:-1], replace(current, **fields)))
 
 
-def discard_values(finding: TrackedFinding) -> TrackedFinding:
+def skip_end_alert(finding: TrackedFinding) -> TrackedFinding:
     """Return a finding whose end is no news, for example because only a setting changed."""
     return _revise(finding, values=(), pending_since="")
 

@@ -66,7 +66,7 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
 
     update: dict[str, object] = {"quiet_scans": 0}
     if not document.is_partial:
-        update["revision"] = inputs.revision
+        update["revision"] = inputs.stack_revision
         update["expires_on"] = _find_next_expiry(evidence)
         update["services"] = dict(inputs.services)
     elif is_service_scan:
@@ -78,7 +78,7 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
 
     if not document.error and not is_event_scan:
         update["waiting_event"] = ""
-    if _may_have_missed_edit(before, document) or document.during_deployment or not inputs.revision:
+    if _may_have_missed_edit(before, document) or document.during_deployment or not inputs.stack_revision:
         update["revision"] = _NEEDS_FULL_SCAN
     return after.model_copy(update=update)
 

@@ -24,23 +24,23 @@ from driftwarden.findings.transitions import (
 def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
     """List the accepted and ignored findings, most severe first. One that was not checked stays listed."""
     document = evidence.document
-    previous = {finding.key: finding for finding in before.suppressed}
-    known = {finding.key: finding for finding in before.open_findings} | previous
+    suppressed_before = {finding.key: finding for finding in before.suppressed}
+    open_or_suppressed = {finding.key: finding for finding in before.open_findings} | suppressed_before
 
     findings = {}
-    for key, finding in previous.items():
+    for key, finding in suppressed_before.items():
         if not evidence.was_path_compared(finding.logical_id, parse_path(finding.path)):
             findings[key] = finding
 
     for reported in document.findings:
         key = document.get_key(reported)
         findings.pop(key, None)
-        old = previous.get(key)
+        old = suppressed_before.get(key)
         # An exception is a person's acceptance or ignore rule.
         if reported.suppression and reported.suppression.is_exception:
             finding = _suppress(convert_finding(reported, document), reported.suppression, before)
-            if key in known:
-                finding = _continue_suppressed(known[key], finding)
+            if key in open_or_suppressed:
+                finding = _continue_suppressed(open_or_suppressed[key], finding)
             if old:
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding

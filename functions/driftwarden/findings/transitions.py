@@ -1,14 +1,7 @@
 """Works out the next state of each finding from one scan.
 
-A finding that the scan reports is new, changed or persisting. One that it does not report closes only if the
-scan proves its end. For example, an open finding on a queue that could not be read becomes unknown.
-
-Terms:
-    Digest: Identifies a finding's live value.
-    Revision: A numbered new value or end of a finding. Alerts are sent for revisions, so `discard_values`
-        closes a finding without an alert.
-    Suppressed: Hidden by an acceptance or an ignore rule. The history lists these findings separately.
-    Routine change: One that the tool which manages the stack is known to make.
+A finding that the scan reports is new, changed or persisting. The `digest` of its live value tells the last
+two apart. `closing.py` handles the others. Each new value and each end then gets a revision, which alerts.
 """
 
 from collections.abc import Iterator, Mapping
@@ -98,30 +91,33 @@ def start_attribution(finding: TrackedFinding, before: FindingHistory) -> Tracke
     return replace(finding, attribution=Attribution(edited_after=before.get_read_time(finding.logical_id)))
 
 
-def _update_present(previous: TrackedFinding, finding: TrackedFinding, now: str) -> TrackedFinding:
-    """Continue a stored finding with what the scan reports. `finding` arrives in the state `NEW`."""
-    earlier = previous.timeline
-    timeline = replace(finding.timeline, ended_before=previous.last_ended_at, count=earlier.count + 1)
-
-    if previous.is_open:
-        finding = keep_evidence(finding, previous)
-        timeline = replace(timeline, first_seen=earlier.first_seen)
-        if previous.digest == finding.digest:
-            finding = replace(finding, state=FindingState.PERSISTING, attribution=previous.attribution)
-            timeline = replace(
-                timeline,
-                since=earlier.since,
-                is_initial=earlier.is_initial,
-                was_suppressed=earlier.was_suppressed,
-            )
-        else:
-            finding = replace(finding, state=FindingState.CHANGED)
-
+def _update_present(previous: TrackedFinding, found: TrackedFinding, now: str) -> TrackedFinding:
+    """Continue a stored finding with what the scan has found. One that was closed is new again."""
     revisions = previous.revisions
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
-        revisions = finding.revisions
-    finding = replace(finding, timeline=timeline, revisions=revisions, unknown_fields=previous.unknown_fields)
+        revisions = found.revisions
+    timeline = replace(found.timeline, ended_before=previous.last_ended_at, count=previous.timeline.count + 1)
+    finding = replace(found, timeline=timeline, revisions=revisions, unknown_fields=previous.unknown_fields)
+    if previous.is_open:
+        finding = _continue_open(previous, keep_evidence(finding, previous))
     return track_rating(previous, finding, now)
+
+
+def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
+    """Return a finding that was already open as changed, or as persisting with its author."""
+    earlier = previous.timeline
+    if previous.digest != found.digest:
+        timeline = replace(found.timeline, first_seen=earlier.first_seen)
+        return replace(found, state=FindingState.CHANGED, timeline=timeline)
+
+    timeline = replace(
+        found.timeline,
+        first_seen=earlier.first_seen,
+        since=earlier.since,
+        is_initial=earlier.is_initial,
+        was_suppressed=earlier.was_suppressed,
+    )
+    return replace(found, state=FindingState.PERSISTING, attribution=previous.attribution, timeline=timeline)
 
 
 def keep_evidence(finding: TrackedFinding, previous: TrackedFinding) -> TrackedFinding:

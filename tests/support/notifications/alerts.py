@@ -109,4 +109,4 @@ def assume_ends(document: ScanReport, history: FindingHistory) -> ScanInputs:
             path, (other.path for other in document.findings if other.logical_id == f.logical_id)
         )
     }
-    return ScanInputs(ends=ends)
+    return ScanInputs(proved_ends=ends)
