@@ -72,7 +72,7 @@ def _send_requested(request: AlertRequest, environment: FleetEnvironment) -> Fle
         queue_alerts(get_default_clients(), queue, request, _RETRY_DELAY)
         return sender
     stacks = parse_stack_paths((*request.stacks, *claimed.record.waiting_stacks))
-    updates = sender.load_updates(sorted(stacks.intersection(m.stack_id for m in inventory.members)))
+    updates = sender.stacks.load_updates(sorted(stacks.intersection(m.stack_id for m in inventory.members)))
     outcome = sender.send(claimed, updates, replace(sender.situation, is_run=False))
 
     # Request another delivery for the time when the first held cause may be sent again.

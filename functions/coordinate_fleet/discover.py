@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
-from coordinate_fleet.listings import collect_listings, load_inventory, resolve_sources
+from coordinate_fleet.listings import FleetListing, collect_listings, load_inventory, resolve_sources
 from coordinate_fleet.precedence import Precedence
 from coordinate_fleet.problems import track_discovery
 from coordinate_fleet.rule_file import record_rule_file
@@ -29,7 +29,6 @@ from driftwarden.fleet.listing import StackListing
 from driftwarden.fleet.sources import StateSource
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.storage.keys import build_fleet_key
-from driftwarden.scan.cloudtrail.marks import RegionMarks
 from runtime.function import log_error, logger
 
 
@@ -39,15 +38,6 @@ class _RuleSettings:
 
     exclusions: Sequence[Exclusion]
     reminder_seconds: Mapping[SeverityLevel, int]
-
-
-@dataclass(frozen=True, slots=True)
-class _Listed:
-    """What a run found: the accounts, the stacks of each state source, and what event history has shown."""
-
-    accounts: MemberAccounts
-    stacks: Mapping[StateSource, StackListing]
-    marks: Sequence[RegionMarks]
 
 
 def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
@@ -62,7 +52,7 @@ def discover(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]
     """
     bucket = environment.bucket
     previous, corruption = load_inventory(bucket, event.name)
-    listed = _Listed(*collect_listings(event, environment, previous))
+    listed = collect_listings(event, environment, previous)
     precedence = _build_precedence(event, environment, listed.accounts)
     rules = record_rule_file(event, environment)
     changes = _compare_with_previous(event, listed, previous, precedence, _choose_settings(rules, previous))
@@ -89,7 +79,7 @@ def _choose_settings(rules: RuleRecord | None, previous: StackInventory) -> _Rul
 
 def _compare_with_previous(
     event: FleetEvent,
-    listed: _Listed,
+    listed: FleetListing,
     previous: StackInventory,
     precedence: Precedence,
     settings: _RuleSettings,

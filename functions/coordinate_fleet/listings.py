@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
@@ -56,6 +56,15 @@ class _Shard:
     marks: list[RegionMarks]
 
 
+@dataclass(frozen=True, slots=True)
+class FleetListing:
+    """What a run found: the accounts, the stacks of each state source, and the services that had writes."""
+
+    accounts: MemberAccounts
+    stacks: Mapping[StateSource, StackListing]
+    marks: Sequence[RegionMarks]
+
+
 def store_accounts(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
     """List and store the organization's accounts, and return the numbers of the `shards` to list."""
     bucket = environment.bucket
@@ -81,13 +90,19 @@ def store_listings(event: FleetEvent, environment: FleetEnvironment) -> dict[str
 
 def collect_listings(
     event: FleetEvent, environment: FleetEnvironment, previous: StackInventory
-) -> tuple[MemberAccounts, dict[StateSource, StackListing], list[RegionMarks]]:
-    """Return the accounts, each source's stacks and the marks. Earlier steps may have stored them."""
-    if event.shards is None:
-        accounts = _list_accounts(event, environment, previous)
-        sources = resolve_sources(event, environment, accounts)
-        shard = _read_shard(event, sources, previous)
-        return accounts, dict(zip(sources, shard.listings, strict=True)), shard.marks
+) -> FleetListing:
+    """Return what the steps `accounts` and `list` have stored. Without those steps, do their work now."""
+    if event.shards is not None:
+        return _load_shards(event, environment, event.shards)
+
+    accounts = _list_accounts(event, environment, previous)
+    sources = resolve_sources(event, environment, accounts)
+    shard = _read_shard(event, sources, previous)
+    return FleetListing(accounts, dict(zip(sources, shard.listings, strict=True)), shard.marks)
+
+
+def _load_shards(event: FleetEvent, environment: FleetEnvironment, numbers: Sequence[int]) -> FleetListing:
+    """Join the stored shards. The sources of one that is missing count as unreadable."""
     bucket = environment.bucket
     accounts = _load_accounts(bucket, event)
     sources = resolve_sources(event, environment, accounts)
@@ -96,12 +111,12 @@ def collect_listings(
         (), {WHOLE_SOURCE: "The step that lists it failed. Check the log of the fleet function."}
     )
     listings = dict.fromkeys(sources, failed)
-    for number in event.shards:
+    for number in numbers:
         if body := bucket.get_body(build_run_key(event.name, event.run, f"listings/{number}.json")):
             shard = TypeAdapter(_Shard).validate_json(body)
             listings.update(zip(_select_shard(sources, event, number), shard.listings, strict=True))
             marks += shard.marks
-    return accounts, listings, marks
+    return FleetListing(accounts, listings, marks)
 
 
 def resolve_sources(

@@ -32,10 +32,7 @@ def flag_missed_scans(
     expected = set()
     if stored:
         body, _ = stored
-        run = json.loads(body)
-        # After the deadline, a requested scan may have been left to the next run.
-        if now <= run.get("deadline", ""):
-            expected = set(run["stacks"])
+        expected = _parse_expected_stacks(body, now)
 
     started = format_timestamp(parse_timestamp(event.started))
     limit = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
@@ -58,3 +55,11 @@ def flag_missed_scans(
         else:
             flagged.append(row)
     return flagged, waiting
+
+
+def _parse_expected_stacks(body: bytes, now: str) -> set[str]:
+    """Return the stacks that the run requested. After its deadline, any may have been left to the next."""
+    run = json.loads(body)
+    if now > run.get("deadline", ""):
+        return set()
+    return set(run["stacks"])

@@ -31,7 +31,7 @@ def send_run_alerts(
     rows: Sequence[StackRow],
     previous: Collection[StackId],
 ) -> None:
-    """Send all that is due in a fleet, including inventories and reminders.
+    """Send all that is due in a fleet, including reminders and the alert about first scans.
 
     Args:
         sender: Collects the errors.
@@ -41,25 +41,24 @@ def send_run_alerts(
         previous: The stacks of the previous run. One that has left may have an update that was not sent.
     """
     now = sender.situation.now
-    record = state.record
     sender.send_rule_changes()
-    state = claim_record(state, now, takes_over=True) or state
-    owners = {row.stack_id: sender.find_owner(row.stack_id, row.owner) for row in rows}
+    claimed = claim_record(state, now, takes_over=True) or state
+    owners = {row.stack_id: sender.stacks.find_owner(row.stack_id, row.owner) for row in rows}
 
-    known = {*previous, *(member.stack_id for member in inventory.destroyed)}
-    departed = known - owners.keys()
-    due = [row.stack_id for row in rows if row.alert_due]
-    due += sorted(departed)
-    due += sorted(parse_stack_paths((*record.unsent_stacks, *record.waiting_stacks)))
-    due += _list_incident_stacks(state.record, rows)
-
-    updates = list_updates(state.record, now, routes=sender.routes)
-    updates += sender.load_updates(due)
-    reminded = _find_reminded_owners(sender.situation, state.record, rows, owners, updates)
-    updates += sender.load_updates(
+    departed = {*previous, *(member.stack_id for member in inventory.destroyed)} - owners.keys()
+    due = [
+        *(row.stack_id for row in rows if row.alert_due),
+        *sorted(departed),
+        *sorted(parse_stack_paths((*state.record.unsent_stacks, *state.record.waiting_stacks))),
+        *_list_incident_stacks(claimed.record, rows),
+    ]
+    updates = list_updates(claimed.record, now, routes=sender.routes)
+    updates += sender.stacks.load_updates(due)
+    reminded = _find_reminded_owners(sender.situation, claimed.record, rows, owners, updates)
+    updates += sender.stacks.load_updates(
         row.stack_id for row in rows if row.levels and owners[row.stack_id] in reminded
     )
-    if not state.is_saved:
+    if not claimed.is_saved:
         # Without the stored state, every run would repeat the reminders.
         updates = [update for update in updates if update.change != "unchanged"]
 
@@ -67,7 +66,7 @@ def send_run_alerts(
     situation = replace(
         sender.situation,
         run_started=inventory.listed_at,
-        initial_stacks=parse_stack_paths(record.initial_stacks) & owners.keys(),
+        initial_stacks=parse_stack_paths(state.record.initial_stacks) & owners.keys(),
         watched_stacks=owners.keys() - destroyed,
         short_lived=_find_short_lived(inventory, destroyed, now),
         open_metadata=_collect_open_metadata(rows, owners),
@@ -75,11 +74,11 @@ def send_run_alerts(
     unscanned = {row.stack_id for row in rows if row.resources is None}
 
     def update_initial_stacks(after: AlertState, failed: Collection[StackId]) -> AlertState:
-        """Keep a stack for the next inventory only if its first findings have not been sent."""
+        """Keep a stack for the next inventory alert only if its first findings have not been sent."""
         pending = (stack for stack in situation.initial_stacks if stack in unscanned or stack in failed)
         return after.model_copy(update={"initial_stacks": sorted(map(build_stack_path, pending))})
 
-    sender.send(state, updates, situation, update_initial_stacks)
+    sender.send(claimed, updates, situation, update_initial_stacks)
 
 
 def _find_reminded_owners(

@@ -1,9 +1,7 @@
 """Decides which stacks a run scans, and limits each account's share of the run.
 
-Terms:
-    Member: A stack of the fleet. Its `due_since` is when it began to wait for a scan, or "".
-    Marks: The services for which CloudTrail shows a write, in one account and region. A stack that needs no
-        full scan gets a partial scan of these services, or none.
+A stack that needs no full scan gets a partial scan of the services for which CloudTrail shows a write, or
+none. Its `due_since` is when it began to wait for a scan, so that one that a run leaves over goes first.
 """
 
 from __future__ import annotations
@@ -52,36 +50,44 @@ class DueScan:
     is_destroyed: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class _StackPlan:
+    """The scan that a stack needs, if any, and the regions that log its global services, such as IAM."""
+
+    scan: DueScan | None
+    global_regions: Sequence[str] = ()
+
+
 def plan_scans(
     event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
 ) -> tuple[list[DueScan], StackInventory]:
     """Return the due scans, and the inventory with what the next run needs. A manual run scans all stacks."""
     planner = _ScanPlanner(event, bucket, changes, rules)
     members = interleave((*changes.destroyed, *changes.discovered), lambda member: member.account)
-    scans = [scan for scan in map_concurrently(planner.plan, members) if scan]
+    plans = map_concurrently(planner.plan, members)
+    scans = [plan.scan for plan in plans if plan.scan]
+
+    global_regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}
+    for member, plan in zip(members, plans, strict=True):
+        for region in plan.global_regions:
+            global_regions[member.account].add(region)
+
     due = {scan.member.stack_id: scan.member.due_since for scan in scans}
     inventory = changes.inventory
     update = {
         "members": [m.model_copy(update={"due_since": due.get(m.stack_id, "")}) for m in inventory.members],
         "destroyed": [scan.member for scan in scans if scan.is_destroyed],
-        "global_regions": {
-            account: sorted(found) for account, found in planner.global_regions.items() if found
-        },
+        "global_regions": {account: sorted(found) for account, found in global_regions.items() if found},
     }
     return scans, inventory.model_copy(update=update)
 
 
 class _ScanPlanner:
-    """Decides which scan each stack of one run needs.
-
-    Attributes:
-        global_regions: The regions that log the global services of the planned stacks, by account.
-    """
+    """Decides which scan each stack of one run needs."""
 
     def __init__(
         self, event: FleetEvent, bucket: ReportBucket, changes: InventoryChanges, rules: RuleRecord | None
     ) -> None:
-        self.global_regions: dict[str, set[str]] = {member.account: set() for member in changes.discovered}
         self._bucket = bucket
         self._rules = rules
         self._now = format_timestamp(datetime.now(UTC))
@@ -92,8 +98,7 @@ class _ScanPlanner:
         for marks in changes.inventory.marks:
             self._marks[marks.account][marks.region] = marks
 
-    def plan(self, member: FleetMember) -> DueScan | None:
-        """Return the scan that a stack needs, if any."""
+    def plan(self, member: FleetMember) -> _StackPlan:
         # A member account decides how large its histories are. Stacks that are not checked in time are due.
         history = None
         if time.monotonic() < self._deadline:
@@ -102,33 +107,35 @@ class _ScanPlanner:
         was_scanned = history is not None and history.updated_at >= member.due_since
         if was_scanned or not member.due_since:
             member = member.model_copy(update={"due_since": self._now})
-        full_scan = DueScan(member, is_destroyed=member.stack_id in self._destroyed)
-
+        if member.stack_id in self._destroyed:
+            return _StackPlan(_plan_last_scan(member, history))
         if history is None:
-            return full_scan
-        if not full_scan.is_destroyed:
-            return self._plan_existing(member, history)
-        # The last scan announces the deletion, so it is repeated until that is sent.
-        is_announced = bool(history.destroyed_at) and not has_due_updates(history)
-        if is_announced or not history.updated_at:
-            return None
-        return full_scan
+            return _StackPlan(DueScan(member))
+
+        global_services = filter(is_global_source, history.services or {})
+        global_regions = [get_source_region(service, member.region) for service in global_services]
+        return _StackPlan(self._plan_existing(member, history), global_regions)
 
     def _plan_existing(self, member: FleetMember, history: FindingHistory) -> DueScan | None:
-        services = history.services or {}
-        for source in filter(is_global_source, services):
-            self.global_regions[member.account].add(get_source_region(source, member.region))
-
         is_due = is_scan_due(history, member.revision, self._now)
         if is_due or not self._can_skip or _needs_current_rules(history, self._rules):
             return DueScan(member)
 
-        written = list_marked_services(services, member.region, self._marks[member.account])
+        written = list_marked_services(history.services or {}, member.region, self._marks[member.account])
         if written is None:  # Event history cannot narrow the scan.
             return DueScan(member)
         if written:
             return DueScan(member, written)
         return None
+
+
+def _plan_last_scan(member: FleetMember, history: FindingHistory | None) -> DueScan | None:
+    """Return the scan that announces a stack's deletion, unless that was sent or it was never scanned."""
+    if history is not None:
+        is_announced = bool(history.destroyed_at) and not has_due_updates(history)
+        if is_announced or not history.updated_at:
+            return None
+    return DueScan(member, is_destroyed=True)
 
 
 def _load_history(bucket: ReportBucket, stack: StackId) -> FindingHistory | None:

@@ -1,28 +1,22 @@
-"""Loads the facts of a fleet and its stacks for `deliver`. It needs no scan.
+"""Delivers a fleet's alerts from its stored state and histories. It needs no scan.
 
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Incident: A page whose end has not been sent.
-    Considered stack: This delivery tried to read its history.
-    Loaded stack: Its history was read and can show that a finding has ended, so its incidents may end.
+The caller chooses the stacks, gets their updates from `FleetSender.stacks`, and passes those to `send`.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import cache, lru_cache, partial
-from itertools import chain
 from typing import Final, TypeVar
 
 from coordinate_fleet.event import FleetEnvironment
+from coordinate_fleet.stack_updates import StackUpdateLoader
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.rules import RuleRecord
-from driftwarden.findings.sent import Incident
 from driftwarden.findings.store import StoredRecord, load_history, locate_record
 from driftwarden.fleet.alert_state import AlertState
 from driftwarden.fleet.inventory import StackInventory
@@ -33,7 +27,6 @@ from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import Situation
-from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import RULE_RECORDS, build_fleet_key, build_stack_path
 from runtime.function import log_error, logger
@@ -41,9 +34,6 @@ from runtime.metrics import report_missing_subscriber
 
 _CACHED_HISTORIES: Final = 128
 """A larger delivery loads a history again to show or record it, instead of keeping them all in memory."""
-_OWNERS_PER_ACCOUNT: Final = 200
-"""An account could otherwise cause any number of requests by inventing owner tags."""
-
 R = TypeVar("R", bound=FactRecord)
 
 
@@ -68,33 +58,10 @@ class FleetSender:
             reminders=inventory.reminders,
             interval_minutes=settings.scan_interval_minutes or 60,
         )
-        self._owners = {
-            member.stack_id: member.owner for member in (*inventory.members, *inventory.destroyed)
-        }
-        self._has_topic = cache(
-            partial(has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix)
+        has_topic = partial(
+            has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix
         )
-        self._owners_by_account: dict[str, set[str]] = defaultdict(set)
-        self._considered: set[StackId] = set()
-        self._unreadable: set[StackId] = set()
-        self._loaded: set[StackId] = set()
-        self._stack_incidents: dict[StackId, dict[str, Incident]] = {}
-
-    def find_owner(self, stack: StackId, owner: str) -> str:
-        """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
-        owner = owner or self._owners.get(stack, "")
-        known = self._owners_by_account[stack.account]
-        if len(known) < _OWNERS_PER_ACCOUNT:
-            known.add(owner)
-        if owner in known and self._has_topic(owner):
-            return owner
-        return ""
-
-    def load_updates(self, stacks: Iterable[StackId]) -> list[Update]:
-        """Return the updates of the stacks that no earlier call has loaded."""
-        new = [stack for stack in dict.fromkeys(stacks) if stack not in self._considered]
-        self._considered.update(new)
-        return list(chain.from_iterable(map_concurrently(self._load_stack, new)))
+        self.stacks = StackUpdateLoader(inventory, self._context, cache(has_topic), now, self.errors.append)
 
     def send_rule_changes(self) -> None:
         """Deliver the notices in the records of all rule files."""
@@ -120,17 +87,17 @@ class FleetSender:
 
         Args:
             stored_state: The fleet's claimed state.
-            updates: The fleet's own, and those from `load_updates`.
+            updates: The fleet's own, and those from `stacks.load_updates`.
             situation: See `decide`.
             finish: Changes the state further. It also gets the stacks whose alerts failed.
         """
         stored_state = self._adopt_incidents(stored_state)
-        loaded: set[StackId | None] = set(self._loaded)
+        loaded: set[StackId | None] = set(self.stacks.conclusive)
         if situation.is_run:
             loaded.add(None)  # The fleet's own record.
         situation = replace(situation, loaded_stacks=loaded)
         outcome = self._report(deliver(stored_state, updates, situation, self._context))
-        failed = outcome.unsent | self._unreadable
+        failed = outcome.unsent | self.stacks.unreadable
         waiting = {update.stack for update in outcome.held if update.stack and update.hold is Hold.SAME_CAUSE}
 
         def update(state: AlertState) -> AlertState:
@@ -155,8 +122,8 @@ class FleetSender:
             )
 
     def _update_stack_list(self, stored: Iterable[str], added: Iterable[StackId]) -> list[str]:
-        """Return stored stack paths without those that this delivery considered, and with `added`."""
-        paths = set(stored).difference(map(build_stack_path, self._considered))
+        """Return stored stack paths without those that this delivery tried to load, and with `added`."""
+        paths = set(stored).difference(map(build_stack_path, self.stacks.attempted))
         paths.update(map(build_stack_path, added))
         return sorted(paths)
 
@@ -164,38 +131,21 @@ class FleetSender:
         """Move the incidents that were stored with their stacks while S3 failed into the fleet's state."""
 
         def add(state: AlertState) -> AlertState:
-            for incidents in self._stack_incidents.values():
+            for incidents in self.stacks.incidents.values():
                 state = state.add_incidents(incidents)
             return state
 
         def remove(stack: StackId) -> None:
-            names = self._stack_incidents[stack]
+            names = self.stacks.incidents[stack]
             self._context.load_history(stack).update(lambda history: history.remove_incidents(names))
 
         try:
             if stored_state.is_saved:
                 stored_state = stored_state.update(add)
-                map_concurrently(remove, list(self._stack_incidents))
+                map_concurrently(remove, list(self.stacks.incidents))
         except PublishError as error:
             self.errors.append(log_error(error))
         return stored_state
-
-    def _load_stack(self, stack: StackId) -> list[Update]:
-        try:
-            history = self._context.load_history(stack).record
-            owner = self.find_owner(stack, history.owner)
-            updates = list_updates(history, self.situation.now, owner, self.routes)
-        except Exception as error:  # One stack's data must not stop the other stacks' alerts.
-            self.errors.append(log_error(error))
-            self._unreadable.add(stack)
-            return []
-        # A history that is missing, denied or corrupt loads as an empty one, and proves no end.
-        if history.updated_at or stack not in self._owners:
-            self._loaded.add(stack)
-        if history.sent.incidents:
-            self._stack_incidents[stack] = history.sent.incidents
-        # A stack that has left the fleet is in no reminder, and keeps no incident open.
-        return [update for update in updates if update.change != "unchanged" or stack in self._owners]
 
     def _load_report(self, key: str) -> StoredReport | None:
         """Return None if that fails. The alert is then sent without the values."""

@@ -35,18 +35,13 @@ def check_account(
         deployment: Name of the deployment, whose own stacks are not counted.
     """
     account = clients.account_id
-    local = [row for row in status.rows if row.account == account and not row.destroyed_at]
+    own_rows = [row for row in status.rows if row.account == account and not row.destroyed_at]
     if "all" in regions:
         regions = ["*"]
     else:
-        regions = sorted({row.region for row in local}.union(regions))
+        regions = sorted({row.region for row in own_rows}.union(regions))
 
-    sources = {state}
-    sources.update(_get_region_source(region) for region in regions)
-    for row in local:
-        if source := _get_row_source(row):
-            sources.add(source)
-    listings = {source: _list_stacks(source, clients) for source in sorted(sources, key=repr)}
+    listings = {source: _list_stacks(source, clients) for source in _list_sources(state, regions, own_rows)}
 
     errors = dict.fromkeys(error for listing in listings.values() for error in listing.problems.values())
     for error in errors:
@@ -56,7 +51,7 @@ def check_account(
     if errors:
         status.unwatched_scope = f"part of {status.unwatched_scope}"
 
-    for ref in _find_unscanned(listings, local):
+    for ref in _find_unscanned(listings, own_rows):
         is_excluded = find_exclusion(status.exclusions, StackId.from_ref(ref, account))
         if not is_excluded and not has_own_name(ref, deployment):
             status.unwatched.append(
@@ -64,11 +59,23 @@ def check_account(
                     kind="stack", account=account, name=ref.name, region=ref.region, source=ref.source
                 )
             )
-    _mark_destroyed(status, listings, local)
+    _mark_destroyed(status, listings, own_rows)
+
+
+def _list_sources(
+    state: StateSource, regions: Collection[str], own_rows: list[StackRow]
+) -> list[StateSource]:
+    """List the given cdkd location, CloudFormation in each region, and where the stacks were last read."""
+    sources = {state}
+    sources.update(_get_region_source(region) for region in regions)
+    for row in own_rows:
+        if source := _get_row_source(row):
+            sources.add(source)
+    return sorted(sources, key=repr)
 
 
 def _find_unscanned(listings: Mapping[StateSource, StackListing], rows: list[StackRow]) -> Iterator[StackRef]:
-    """Yield the listed stacks that have no row, and no ancestor with one."""
+    """Yield the existing stacks that have no row, and no ancestor with one."""
     scanned = {row.stack_id.ref for row in rows}
     existing = {ref for listing in listings.values() for ref in listing.refs}
     for ref in sorted(existing):

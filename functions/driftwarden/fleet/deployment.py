@@ -28,7 +28,7 @@ from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, Usag
 from driftwarden.core.installation import TEMPLATE_REFUSAL, Installation
 from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.fleet.inventory import StackInventory
-from driftwarden.fleet.region_search import CloudFormationStack, RegionSearch, describe_stack
+from driftwarden.fleet.region_search import CloudFormationStack, describe_stack, find_main_stack
 from driftwarden.reports.storage.keys import build_fleet_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 
@@ -104,16 +104,22 @@ class Deployment:
         """
         if self.main.installation is not Installation.CONFIG_FILE:
             return ()
-        found = self._describe_dependents(["fleets"])
-        numbers = [*range(1, INITIAL_SCANNER_STACKS + 1)]
-        modulus = INITIAL_SCANNER_STACKS
-        # A full group n moves half of its scanners to n + 10, then to n + 20, n + 40 and so on.
-        while added := self._describe_dependents(f"scanners-{number}" for number in numbers):
+        return (*self._describe_dependents(["fleets"]), *self._find_scanner_stacks())
+
+    def _find_scanner_stacks(self) -> list[CloudFormationStack]:
+        """Describe the initial scanner stacks, and then those that were split off, until none is found.
+
+        When stack n is full, half of its scanners move to n + 10, later to n + 20, n + 40 and so on.
+        """
+        found: list[CloudFormationStack] = []
+        candidates = list(range(1, INITIAL_SCANNER_STACKS + 1))
+        distance = INITIAL_SCANNER_STACKS
+        while added := self._describe_dependents(f"scanners-{number}" for number in candidates):
             found += added
-            suffixes = (stack.name.rpartition("-")[2] for stack in found)
-            numbers = [int(suffix) + modulus for suffix in suffixes if suffix.isdigit()]
-            modulus = 2 * modulus
-        return tuple(found)
+            numbers = [int(stack.name.removeprefix(f"{self.main.name}-scanners-")) for stack in found]
+            candidates = [number + distance for number in numbers]
+            distance *= 2
+        return found
 
     def _describe_dependents(self, suffixes: Iterable[str]) -> list[CloudFormationStack]:
         describe = partial(describe_stack, self.clients.retrying_client("cloudformation"))
@@ -216,7 +222,7 @@ def find_deployment(
         if region not in (clients.region, *clients.list_known_regions("cloudformation")):
             raise ConfigurationError(f"--deployment: {region} is not a region. Use NAME or NAME@REGION.")
         return describe_deployment(clients.for_region(region), name)
-    region, main = RegionSearch(clients, name).run(trusts_absence=trusts_absence)
+    region, main = find_main_stack(clients, name, trusts_absence=trusts_absence)
     if notify and region != clients.region:
         notify(f"Using the deployment {name} in {region}.")
     return Deployment(clients=clients.for_region(region), main=main)

@@ -3,11 +3,7 @@
 A missing stack counts as destroyed only if its region could be listed. For example, the stacks of an account
 stay in the inventory while its reader role cannot be assumed.
 
-Terms:
-- Member: a stack in the inventory.
-- Source: one account's CloudFormation, or one cdkd state bucket.
-- Listed, unlisted: a run's listing returned the stack, or failed in the place where it was last seen.
-- Gap: a source, region or stack that discovery could not use (`DiscoveryFailure`).
+The inventory's stacks are its members. A source is one account's CloudFormation, or one cdkd state bucket.
 """
 
 from __future__ import annotations
@@ -92,8 +88,8 @@ class _MemberBuilder:
     def __init__(self, previous: StackInventory, now: str) -> None:
         self.known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
         self._now = now
-        self._listed_accounts = set(previous.listed_accounts)
-        self._gaps = {gap.source for gap in previous.gaps}
+        self._readable_accounts = set(previous.listed_accounts)
+        self._failed_places = {failure.source for failure in previous.gaps}
         self._outage_starts: dict[object, str] = {}
         for member in previous.members:
             if member.is_unlisted:
@@ -128,7 +124,10 @@ class _MemberBuilder:
         """
         if not self._now:
             return ""
-        if source.account in self._listed_accounts and describe_region(source, region) not in self._gaps:
+        if (
+            source.account in self._readable_accounts
+            and describe_region(source, region) not in self._failed_places
+        ):
             return self._now
         return self._outage_starts.get((source.key, region), "")
 

@@ -6,7 +6,7 @@ A mark records when a run last saw a write to a service (see `scan/cloudtrail/ma
 Each run updates two independent summaries in `RegionMarks`:
 - What must be read again? `services` has each service's mark, and `unknown_at` marks all services at once.
 - When can a write have happened? `writes` has a few time windows for each service. They contain all its
-  writes in the period `covered`. A gap is the time between two windows, in which there was no write.
+  writes in the period `covered`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistory
 from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
 from driftwarden.scan.cloudtrail.marks import RegionMarks, list_record_marks
 
-_MAX_GAPS: Final = 5
+_MAX_PAUSES: Final = 5
 """Limits the windows of each service, because every scanner loads the marks of all regions."""
 _MAX_EVENT_IDS: Final = 500
 """An event whose id is not kept marks its service once more."""
@@ -61,27 +61,24 @@ def read_marks(history: EventHistory, account: str, region: str, previous: Regio
         problem = str(error)
     seen_at = format_precise_timestamp(datetime.now(UTC))
 
-    # After a problem or in the first run, any service may have had a write.
-    unknown_at = seen_at
-    services = {}
-    writes = {}
+    advanced = before.model_copy(
+        update={"read_until": until, "event_ids": collector.event_ids[:_MAX_EVENT_IDS], "problem": problem}
+    )
     if problem:
-        covered_since = until
-    else:
-        services = before.services | dict.fromkeys(sorted(collector.marks), seen_at)
-        writes = {source: _merge(collector.windows[source], now) for source in sorted(collector.windows)}
-        covered_since = since
-        if before.covered:
-            covered_since, _ = before.covered
-            unknown_at = before.unknown_at
+        restart = {"services": {}, "unknown_at": seen_at, "covered": (until, until), "writes": {}}
+        return advanced.model_copy(update=restart)
 
-    return before.model_copy(
+    if before.covered:
+        covered_since, _ = before.covered
+        unknown_at = before.unknown_at
+    else:  # This is the first run.
+        covered_since = since
+        unknown_at = seen_at
+    writes = {source: _merge(collector.windows[source], now) for source in sorted(collector.windows)}
+    return advanced.model_copy(
         update={
-            "read_until": until,
-            "event_ids": collector.event_ids[:_MAX_EVENT_IDS],
-            "services": services,
+            "services": before.services | dict.fromkeys(sorted(collector.written_services), seen_at),
             "unknown_at": unknown_at,
-            "problem": problem,
             "covered": (covered_since, until),
             "writes": writes,
         }
@@ -92,13 +89,13 @@ class _WriteCollector:
     """Summarizes the records that one run reads.
 
     Attributes:
-        marks: The marks of the writes that the previous run did not see.
+        written_services: The services with a write that the previous run did not see.
         windows: The times of all writes, including those of earlier runs, by `eventSource`.
         event_ids: The writes that the next run will read again.
     """
 
     def __init__(self, before: RegionMarks, now: datetime) -> None:
-        self.marks: set[str] = set()
+        self.written_services: set[str] = set()
         self.windows = {source: set(windows) for source, windows in before.writes.items()}
         self.event_ids: list[str] = []
         self._known_ids = set(before.event_ids)
@@ -115,7 +112,7 @@ class _WriteCollector:
             # This run's scan may not see a recent write yet, so the write counts as new again later.
             key = f"{event_id} recent"
         if key not in self._known_ids:
-            self.marks |= list_record_marks(record)
+            self.written_services |= list_record_marks(record)
 
         for source in list_written_sources(record):
             self.windows.setdefault(source, set()).add((at, shift_timestamp(at)))
@@ -126,20 +123,20 @@ class _WriteCollector:
 
 
 def _merge(windows: Collection[Window], now: datetime) -> list[Window]:
-    """Join windows until at most `_MAX_GAPS` gaps remain. The result still contains every write.
+    """Join windows until at most `_MAX_PAUSES` pauses remain. The result still contains every write.
 
-    Scans mostly ask about recent times, so the gaps that are longest for their age are kept. For example, a
+    Scans mostly ask about recent times, so the pauses that are longest for their age are kept. For example, a
     quiet hour today is preferred to a quiet hour last week.
     """
 
-    def rate_gap(gap: Window) -> float:
-        start, end = map(parse_timestamp, gap)
+    def rate_pause(pause: Window) -> float:
+        start, end = map(parse_timestamp, pause)
         return (end - start) / (abs(now - start) + EVENT_HISTORY_LAG)
 
     whole = (min(start for start, _ in windows), max(end for _, end in windows))
-    gaps = subtract_windows(whole, windows)
-    kept_gaps = heapq.nlargest(_MAX_GAPS, gaps, key=rate_gap)
-    return subtract_windows(whole, kept_gaps)
+    pauses = subtract_windows(whole, windows)
+    kept_pauses = heapq.nlargest(_MAX_PAUSES, pauses, key=rate_pause)
+    return subtract_windows(whole, kept_pauses)
 
 
 def list_marked_services(

@@ -43,7 +43,7 @@ def render_fleet_page(report: FleetReport, get_url: Callable[[str], str]) -> byt
     from driftwarden.reports.html_page import render_page
 
     findings = report.list_findings()
-    suppressed = report.list_findings(suppressed=True)
+    suppressed = report.list_suppressed()
     max_members = _MAX_FINDINGS
     if len(findings) + len(suppressed) > _MAX_FINDINGS:
         max_members = _MAX_EXAMPLES

@@ -61,107 +61,114 @@ class CloudFormationStack:
         return is_standalone_stack(self.description, self.outputs)
 
 
-class RegionSearch:
-    """One search for the main stack of a deployment."""
+@dataclass(frozen=True, slots=True)
+class _SearchResult:
+    """The main stacks that were found, and the requests that failed, by region."""
 
-    def __init__(self, clients: Clients, name: str) -> None:
-        self._clients = clients
-        self._name = name
-        self._cache = RegionCache(clients.account_id, name)
-        self._stacks: dict[str, CloudFormationStack] = {}
-        self._errors: dict[str, Exception] = {}
+    stacks: dict[str, CloudFormationStack]
+    errors: dict[str, Exception]
 
-    def run(self, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
-        """Return the region and the stack. Raises like `find_deployment`.
+    @property
+    def complete_regions(self) -> list[str]:
+        """The regions whose stack has finished its creation."""
+        return sorted(region for region, stack in self.stacks.items() if stack.has_buckets)
 
-        The caller's region and the cached one are searched first. All other enabled regions follow, unless:
-        - The cached region still has a complete deployment.
-        - `trusts_absence` is set, the cache says that there is no deployment, and the first step found none.
-        """
-        clients = self._clients
-        name = self._name
-        cached = self._cache.load()
-        first = {clients.region}
-        if cached in clients.list_known_regions("cloudformation"):
-            first.add(cached)
-        self._search(first, clients.retrying_client)
-        if error := self._errors.get(cached):
-            raise DeploymentUnavailable(
-                f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
-                f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {self._cache.path}."
-            )
+    def merge(self, other: _SearchResult) -> _SearchResult:
+        return _SearchResult(self.stacks | other.stacks, self.errors | other.errors)
 
-        is_absent = trusts_absence and cached == NO_REGION and not self._stacks
-        if not is_absent and cached not in self._list_complete():
-            others = set(list_enabled_regions(clients, fails_fast=True)) - first
-            self._search(others, clients.probe_client)
-            if not (self._stacks or self._find_unsearched()):
-                self._cache.store(NO_REGION)
-
-        region = self._select_region()
-        if region != cached:
-            self._cache.store(region)
-        return region, self._stacks[region]
-
-    def _select_region(self) -> str:
-        """Return the only region that has the deployment. Raises if there is none, or several."""
-        name = self._name
-        # A failed creation in one region must not hide the deployment in another.
-        regions = self._list_complete() or sorted(self._stacks)
-        if not regions:
-            raise self._build_not_found_error()
-        if len(regions) > 1:
-            self._cache.store("")  # Otherwise, a run in a third region would see only the remembered one.
-            raise DeploymentUnavailable(
-                f"There is a deployment {name} in each of {', '.join(regions)}. One that you did not create "
-                f"can hide drift. Delete it, or select one with --deployment {name}@REGION."
-            )
-        return regions[0]
-
-    def _list_complete(self) -> list[str]:
-        """Return the regions in which the stack that was found has finished its creation."""
-        return sorted(region for region, stack in self._stacks.items() if stack.has_buckets)
-
-    def _search(self, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> None:
-        def describe(region: str) -> None:
-            try:
-                stack = describe_stack(get_client("cloudformation", region), self._name)
-            except AWS_ERRORS as error:
-                self._errors[region] = error
-                return
-            if stack and (stack.has_buckets or stack.is_standalone):
-                self._stacks[region] = stack
-
-        map_concurrently(describe, regions, MAX_CONNECTIONS)
-
-    def _find_unsearched(self) -> str:
-        """Return a region whose error leaves open whether there is a deployment, or "".
+    def find_inconclusive_region(self, own_region: str) -> str | None:
+        """Return a region whose error leaves open whether there is a deployment.
 
         That is the caller's own, or one that is accessible but throttled the request or failed.
         """
-        if self._clients.region in self._errors:
-            return self._clients.region
-        for region, error in sorted(self._errors.items()):
+        if own_region in self.errors:
+            return own_region
+        for region, error in sorted(self.errors.items()):
             if isinstance(error, ClientError) and get_error_code(error) not in NO_REGION_ACCESS_CODES:
                 return region
-        return ""
+        return None
 
-    def _build_not_found_error(self) -> ConfigurationError:
-        errors = self._errors
-        if region := self._find_unsearched():
-            return ConfigurationError(
-                f"Could not describe the stack {self._name} in {region} "
-                f"({format_aws_error(errors[region])}). "
-                "Try again, or allow the caller cloudformation:DescribeStacks."
-            )
 
-        message = f"There is no deployment {self._name} in account {self._clients.account_id}"
-        if errors:
-            message += ", in the regions that you can access"
-        failed = [region for region in errors if get_error_code(errors[region]) not in NO_REGION_ACCESS_CODES]
-        if failed:
-            message += f". The search failed in {', '.join(sorted(failed))}"
-        return DeploymentNotFound(f"{message}. Check the account and --deployment.")
+def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tuple[str, CloudFormationStack]:
+    """Return the region and the stack, and cache that region. Raises like `find_deployment`.
+
+    The caller's region and the cached one are searched first. All other enabled regions follow, unless:
+
+    - The cached region still has a complete deployment.
+    - `trusts_absence` is set, the cache says that there is no deployment, and the first step found none.
+    """
+    cache = RegionCache(clients.account_id, name)
+    cached = cache.load()
+    likely_regions = {clients.region}
+    if cached in clients.list_known_regions("cloudformation"):
+        likely_regions.add(cached)
+    found = _search(name, likely_regions, clients.retrying_client)
+    if error := found.errors.get(cached):
+        raise DeploymentUnavailable(
+            f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
+            f"Allow cloudformation:DescribeStacks on it or, if it has moved, delete {cache.path}."
+        )
+
+    is_absent = trusts_absence and cached == NO_REGION and not found.stacks
+    if not is_absent and cached not in found.complete_regions:
+        other_regions = set(list_enabled_regions(clients, fails_fast=True)) - likely_regions
+        found = found.merge(_search(name, other_regions, clients.probe_client))
+        if not found.stacks and not found.find_inconclusive_region(clients.region):
+            cache.store(NO_REGION)
+    if not found.stacks:
+        raise _build_not_found_error(clients, name, found)
+
+    region = _select_only_region(name, found, cache)
+    if region != cached:
+        cache.store(region)
+    return region, found.stacks[region]
+
+
+def _search(name: str, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> _SearchResult:
+    found = _SearchResult(stacks={}, errors={})
+
+    def describe(region: str) -> None:
+        try:
+            stack = describe_stack(get_client("cloudformation", region), name)
+        except AWS_ERRORS as error:
+            found.errors[region] = error
+            return
+        if stack and (stack.has_buckets or stack.is_standalone):
+            found.stacks[region] = stack
+
+    map_concurrently(describe, regions, MAX_CONNECTIONS)
+    return found
+
+
+def _select_only_region(name: str, found: _SearchResult, cache: RegionCache) -> str:
+    """Return the region of the deployment. If there are several, clear the cache and raise an error."""
+    # A failed creation in one region must not hide the deployment in another.
+    regions = found.complete_regions or sorted(found.stacks)
+    if len(regions) > 1:
+        cache.store("")  # Otherwise, a run in a third region would see only the remembered one.
+        raise DeploymentUnavailable(
+            f"There is a deployment {name} in each of {', '.join(regions)}. One that you did not create "
+            f"can hide drift. Delete it, or select one with --deployment {name}@REGION."
+        )
+    return regions[0]
+
+
+def _build_not_found_error(clients: Clients, name: str, found: _SearchResult) -> ConfigurationError:
+    errors = found.errors
+    if region := found.find_inconclusive_region(clients.region):
+        return ConfigurationError(
+            f"Could not describe the stack {name} in {region} "
+            f"({format_aws_error(errors[region])}). "
+            "Try again, or allow the caller cloudformation:DescribeStacks."
+        )
+
+    message = f"There is no deployment {name} in account {clients.account_id}"
+    if errors:
+        message += ", in the regions that you can access"
+    failed = [region for region in errors if get_error_code(errors[region]) not in NO_REGION_ACCESS_CODES]
+    if failed:
+        message += f". The search failed in {', '.join(sorted(failed))}"
+    return DeploymentNotFound(f"{message}. Check the account and --deployment.")
 
 
 def describe_stack(client: Any, name: str) -> CloudFormationStack | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import lru_cache
@@ -216,13 +216,13 @@ class FleetReport(VersionedModel):
     exclusions: list[Exclusion] = Field(default=[])
     warnings: list[str] = Field(default=[])
 
-    def list_findings(self, *, suppressed: bool = False) -> list[tuple[StackRow, FindingRow]]:
-        """Return the open findings, or else the suppressed ones, by severity and then oldest first."""
-        pairs = []
-        for row in self.stacks:
-            findings = row.suppressed if suppressed else row.findings
-            pairs += [(row, finding) for finding in findings]
-        return sorted(pairs, key=lambda pair: (pair[1].severity.rank, pair[1].first_seen))
+    def list_findings(self) -> list[tuple[StackRow, FindingRow]]:
+        """Return the open findings with their stacks, by severity and then oldest first."""
+        return sorted(((row, item) for row in self.stacks for item in row.findings), key=_rank_finding)
+
+    def list_suppressed(self) -> list[tuple[StackRow, FindingRow]]:
+        """Return the accepted and ignored findings, in the same form and order."""
+        return sorted(((row, item) for row in self.stacks for item in row.suppressed), key=_rank_finding)
 
     @classmethod
     def parse(cls, body: bytes) -> Self:
@@ -233,20 +233,31 @@ class FleetReport(VersionedModel):
         """
         if not (match := _STACK_LIST.search(body)):
             return super().parse(body)
-        start = match.start(1)
-        end = match.end(1) - 1
-        report = super().parse(body[: start + 1] + body[end:])
-        commas = (separator.start() for separator in _ROW_SEPARATOR.finditer(body, start, end))
-        bounds = pairwise((start, *commas, end))
+        opening_bracket = match.start(1)
+        closing_bracket = match.end(1) - 1
+        report = super().parse(body[: opening_bracket + 1] + body[closing_bracket:])
+        texts = _split_rows(body, opening_bracket, closing_bracket)
         try:
             # Unlike `model_validate_json`, `from_json` lets the findings share equal strings.
-            rows = [StackRow.model_validate(from_json(body[a + 1 : b])) for a, b in bounds]
+            rows = [StackRow.model_validate(from_json(text)) for text in texts]
         except ValueError:
             raise InvalidObjectError(body) from None
         return report.model_copy(update={"stacks": rows})
 
     def _dump(self, **selection: Any) -> dict[str, Any]:
         return self.model_dump(by_alias=True, exclude_defaults=True, **selection)
+
+
+def _split_rows(body: bytes, opening_bracket: int, closing_bracket: int) -> Iterator[bytes]:
+    """Yield the JSON text of each row in the list between two offsets."""
+    commas = (match.start() for match in _ROW_SEPARATOR.finditer(body, opening_bracket, closing_bracket))
+    for before, after in pairwise((opening_bracket, *commas, closing_bracket)):
+        yield body[before + 1 : after]
+
+
+def _rank_finding(entry: tuple[StackRow, FindingRow]) -> tuple[int, str]:
+    _, finding = entry
+    return finding.severity.rank, finding.first_seen
 
 
 DESTROYED_RETENTION: Final = timedelta(days=30)

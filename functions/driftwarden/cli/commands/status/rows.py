@@ -38,7 +38,7 @@ def iter_rows(report: FleetReport, *, suppressed: bool, verbose: bool) -> Iterat
     """Yield a table row per finding, then one for each stack, source or value whose drift is unknown."""
     findings = list(report.list_findings())
     if suppressed:
-        findings += report.list_findings(suppressed=True)
+        findings += report.list_suppressed()
     for stack, finding in findings:
         yield _build_finding_row(stack, finding, report.generated_at)
 
