@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
+from driftwarden.core.arns import get_arn_account, get_arn_region
 from driftwarden.core.model import StackId
 from driftwarden.reports.document import ScanMetadata, ScannerInfo
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -45,15 +46,14 @@ def create_context(
 ) -> ScanContext:
     """Return the context of a scan that starts now."""
     stack = event.get_stack_id(invocation.account)
-    region, account = environment.alerts_topic_arn.split(":")[3:5]
     full_scan_minutes = event.scan_interval_minutes
     if event.has_events:
         full_scan_minutes = max(full_scan_minutes, 24 * 60)
 
     scanner = ScannerInfo(
         deployment=environment.deployment,
-        account=account,
-        region=region,
+        account=get_arn_account(environment.alerts_topic_arn),
+        region=get_arn_region(environment.alerts_topic_arn),
         has_gate=event.has_gate and event.source in event.revert_sources,
         ignores_undeclared=event.undeclared == "ignore",
         interval_minutes=full_scan_minutes,

@@ -6,6 +6,7 @@ import json
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import DriftwardenError, PublishError, StackNotWatched
 from runtime.environment import ScannerEnvironment
 from runtime.function import logger, run_with_redaction
@@ -30,20 +31,27 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 
 def _dispatch(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
-    parts = context.invoked_function_arn.split(":")
-    # Responders may invoke only an alias, which is the eighth part of the ARN.
-    if parts[7:] not in ([], ["$LATEST"]):
+    function_arn, qualifier = _split_qualifier(context.invoked_function_arn)
+    is_alias = qualifier not in ("", "$LATEST")
+    if is_alias:  # Responders may invoke only an alias.
         check_manual_request(event)
     invocation = Invocation(
         request_id=context.aws_request_id,
-        account="".join(parts[4:5]),
-        function=":".join(parts[:7]),
+        account=get_arn_account(function_arn),
+        function=function_arn,
         remaining=timedelta(milliseconds=context.get_remaining_time_in_millis()),
     )
     environment = ScannerEnvironment.load()
     if isinstance(event, dict) and "Records" in event:
         return _scan_message(event, invocation, environment)
     return _scan(event, invocation, environment)
+
+
+def _split_qualifier(arn: str) -> tuple[str, str]:
+    """Split `arn:aws:lambda:REGION:ACCOUNT:function:NAME:QUALIFIER` before the optional last part."""
+    location, separator, qualified_name = arn.partition(":function:")
+    name, _, qualifier = qualified_name.partition(":")
+    return f"{location}{separator}{name}", qualifier
 
 
 def _scan(event: dict[str, Any], invocation: Invocation, environment: ScannerEnvironment) -> dict[str, Any]:

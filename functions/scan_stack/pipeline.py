@@ -106,9 +106,12 @@ def run_scan(
     rule_file = loading_rules.result()
     usage = RuleUsage()
     clients = create_resource_clients(event, state.records.values(), state_clients)
-    events = EventHistory(clients, deadline, partial(_load_marks, snapshots.bucket, event.fleet))
+    event_history = EventHistory(clients, deadline, partial(_load_marks, snapshots.bucket, event.fleet))
     settings = replace(
-        _build_settings(event, events, snapshots), ignore=rule_file.rules, rule_use=usage, only=selector
+        _build_settings(event, event_history, snapshots),
+        ignore=rule_file.rules,
+        rule_use=usage,
+        only=selector,
     )
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
@@ -136,8 +139,10 @@ def run_scan(
         inputs=replace(
             inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, proved_ends=snapshots.ends
         ),
-        attributor=Attributor(state=state, findings=report.findings, events=events, triggers=event.triggers),
-        author_finder=_create_author_finder(event, events, snapshots, state),
+        attributor=Attributor(
+            state=state, findings=report.findings, events=event_history, triggers=event.triggers
+        ),
+        author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,
     )
 
@@ -147,7 +152,7 @@ def _compute_read_deadline(remaining: timedelta) -> float:
     return time.monotonic() + max(remaining - _PUBLISH_MARGIN, remaining / 2).total_seconds()
 
 
-def _build_settings(event: ScanEvent, events: EventHistory, snapshots: SnapshotStore) -> ScanSettings:
+def _build_settings(event: ScanEvent, event_history: EventHistory, snapshots: SnapshotStore) -> ScanSettings:
     """Return a scanner's settings. They use CloudTrail event history only if `attribution` is on."""
     settings = ScanSettings(
         undeclared=event.undeclared,
@@ -157,9 +162,9 @@ def _build_settings(event: ScanEvent, events: EventHistory, snapshots: SnapshotS
     )
     if not event.attribution:
         return settings
-    authors = AuthorCache(partial(_create_author_finder, event, events, snapshots))
+    authors = AuthorCache(partial(_create_author_finder, event, event_history, snapshots))
     return replace(
-        settings, compare_snapshot=partial(snapshots.compare, events=events), find_author=authors.find
+        settings, compare_snapshot=partial(snapshots.compare, events=event_history), find_author=authors.find
     )
 
 
@@ -181,11 +186,11 @@ def _apply_lock_status(
 
 
 def _create_author_finder(
-    event: ScanEvent, events: EventHistory, snapshots: SnapshotStore, state: StackState
+    event: ScanEvent, event_history: EventHistory, snapshots: SnapshotStore, state: StackState
 ) -> AuthorFinder:
     return AuthorFinder(
         state=state,
-        events=events,
+        events=event_history,
         history=snapshots.history,
         redact=redactor.sanitize_text,
         triggers=event.triggers,
@@ -255,12 +260,12 @@ def _describe_destroyed(context: ScanContext, state_clients: Clients) -> Compari
     event = context.event
     state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""))
     report = StackReport(ref=event.ref, warnings=("The stack was destroyed: its state no longer exists.",))
-    events = EventHistory(create_resource_clients(event, (), state_clients))
+    event_history = EventHistory(create_resource_clients(event, (), state_clients))
     return Comparison(
         document=build_report(context, report).model_copy(update={"destroyed": True}),
         owner=get_owner(context, None),
         inputs=build_inputs(context, state, RecordedRules()),
-        attributor=Attributor(state=state, findings=report.findings, events=events),
+        attributor=Attributor(state=state, findings=report.findings, events=event_history),
     )
 
 

@@ -67,13 +67,13 @@ def store_scan(
     may_replace_latest = False
     # Unsaved notices wait for a full scan, whose alert shows the whole stack.
     if not document.is_partial:
-        latest_notices = _try(partial(check_latest_report, bucket, context.stack), errors)
+        latest_notices = _try_s3(partial(check_latest_report, bucket, context.stack), errors)
         # If the check fails, a corrupt latest report has no copy yet, so it must stay.
         may_replace_latest = latest_notices is not None
         document = document.add_notices((*unsaved.notices, *(latest_notices or ())))
 
     empty = locate_history(bucket, context.stack)
-    before = _try(empty.load, errors) or replace(empty, is_saved=False)
+    before = _try_s3(empty.load, errors) or replace(empty, is_saved=False)
     evidence = ScanEvidence(detect_destroyed(document, before.record), comparison.inputs)
     update = _prepare_history_update(
         context, comparison, before.record, evidence, nested=nested, unsaved=unsaved
@@ -83,7 +83,7 @@ def store_scan(
     document = _add_history(evidence.document, history.record)
     report, page_error = _store_report(context, document, history.record, errors)
     if may_replace_latest:
-        _try(partial(bucket.store_latest, report.document), errors)
+        _try_s3(partial(bucket.store_latest, report.document), errors)
 
     had_failed = any(finding.logical_id == SCAN_FAILURE_ID for finding in before.record.open_findings)
     return StoredScan(
@@ -139,15 +139,17 @@ def _save_history(
     update: Callable[[FindingHistory], FindingHistory],
     errors: list[str],
 ) -> StoredRecord[FindingHistory]:
-    """Return the updated history, which is only in memory if S3 fails."""
-    if before.is_saved:
-        saved = _try(partial(before.update, update), errors)
-        if saved:
-            return saved
-
+    """Return the updated history. If S3 fails, add to `errors`, and update it only in memory."""
     history = before.record
-    if before.error and before.error.is_newer:
-        history = history.add_notices([Notice(kind="historyNotSaved", message=errors[-1])])
+    if before.is_saved:
+        try:
+            return before.update(update)
+        except PublishError as error:
+            message = log_error(error)
+            errors.append(message)
+            is_from_newer_release = before.error is not None and before.error.is_newer
+            if is_from_newer_release:
+                history = history.add_notices([Notice(kind="historyNotSaved", message=message)])
     return replace(before, record=update(history), is_saved=False)
 
 
@@ -174,9 +176,12 @@ def _store_report(
         page = render_missing_page(page_error)
         document = document.model_copy(update={"warnings": [page_error, *document.warnings]})
 
-    location = _try(partial(context.bucket.store, document, page), errors)
-    if location is None:
-        return StoredReport(document, None, errors[-1]), page_error
+    try:
+        location = context.bucket.store(document, page)
+    except PublishError as error:
+        storage_error = log_error(error)
+        errors.append(storage_error)
+        return StoredReport(document, None, storage_error), page_error
     return StoredReport(document, location), page_error
 
 
@@ -191,7 +196,7 @@ def _add_history(document: ScanReport, history: FindingHistory) -> ScanReport:
     return document.model_copy(update={"findings": findings}).add_notices(history.pending_notices)
 
 
-def _try(operation: Callable[[], T], errors: list[str]) -> T | None:
+def _try_s3(operation: Callable[[], T], errors: list[str]) -> T | None:
     """Return the result of an S3 operation. If it fails, add to `errors` and return None."""
     try:
         return operation()

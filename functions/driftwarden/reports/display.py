@@ -47,9 +47,15 @@ _SUPPRESSION_VERBS: Final = {
 _MAX_NAMED_GAPS: Final = 3
 
 
-def sort_findings(findings: Iterable[Finding], *, suppressed: bool = False) -> list[Finding]:
-    """Return the unsuppressed findings, or else the suppressed ones, most severe first."""
-    selected = (finding for finding in findings if bool(finding.suppression) is suppressed)
+def sort_findings(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the unsuppressed findings, most severe first."""
+    selected = (finding for finding in findings if not finding.suppression)
+    return sorted(selected, key=lambda finding: finding.severity.level.rank)
+
+
+def sort_suppressed(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the suppressed findings, most severe first."""
+    selected = (finding for finding in findings if finding.suppression)
     return sorted(selected, key=lambda finding: finding.severity.level.rank)
 
 

@@ -140,29 +140,29 @@ class StackCommands:
             yield from self._iter_failure_steps(findings)
             return
         tool = self.tool
-        changes = [item for item in findings if item.path or (item.revertible and not tool)]
-        deleted_types = [item.resource_type for item in findings if item not in changes]
+        with_commands = [item for item in findings if item.path or (item.revertible and not tool)]
+        deleted_types = [item.resource_type for item in findings if item not in with_commands]
         yield from _iter_deletion_steps(self.ref, deleted_types, tool)
-        if tool and changes and not deleted_types:  # The steps for a deletion have the note.
+        if tool and with_commands and not deleted_types:  # The steps for a deletion have the note.
             yield NextStep(tool.note)
-        for finding in changes[:MAX_ADVISED_FINDINGS]:
+        for finding in with_commands[:MAX_ADVISED_FINDINGS]:
             if finding.severity.is_leaked_key:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
-                name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+                name = _format_name(finding)
                 yield NextStep(f"To accept {name}", self._format_suppress_command("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
 
-        revertible = [item for item in changes if item.revertible]
+        revertible = [item for item in with_commands if item.revertible]
         if revertible and self.gate and not tool:
             first = revertible[0]
-            name = shorten(format_location(first), _MAX_LOCATION_LENGTH)
+            name = _format_name(first)
             yield NextStep(
                 f"To request the revert of {name} without the CLI, start the `revert` state machine with",
                 json.dumps({"findings": [first.id], "reason": _REVERT_REASON}),
             )
-        if len(changes) > MAX_ADVISED_FINDINGS:
+        if len(with_commands) > MAX_ADVISED_FINDINGS:
             yield NextStep(
                 "For the commands of the other findings, open the HTML report or create one",
                 self.format_drift("--format", "html", "-o", "report.html"),
@@ -176,7 +176,7 @@ class StackCommands:
             yield NextStep(_REPAIR.format(status=self.failed_status))
 
     def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
-        name = shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+        name = _format_name(finding)
         if finding.revertible and self.gate:
             yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
         if finding.revertible:
@@ -231,6 +231,10 @@ class StackCommands:
             words += ["--undeclared", "ignore"]
         words += ["--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options]
         return format_cli_command(self.deployment, *words)
+
+
+def _format_name(finding: Finding) -> str:
+    return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
 
 
 def format_revert_request(gate: str, finding_id: str) -> str:

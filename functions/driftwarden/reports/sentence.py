@@ -31,6 +31,8 @@ from driftwarden.secrets import MASK
 
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
+_UNNAMED_ENTRY: Final = 0
+"""A list index, which is printed as "an entry of"."""
 _MAX_PATH_LENGTH: Final = 48
 _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _END_OF_CLAUSE: Final = re.compile(r"[;:] | \(")
@@ -71,15 +73,7 @@ def summarize_finding(finding: Finding) -> str:
         return _describe_deletion(finding.resource_type)
     if sentence := _describe_open_port(finding):
         return sentence
-    if finding.kind is Kind.ADDITION and finding.expected is ABSENT:
-        # The child's name is left out, so that one script's additions read the same in every stack.
-        path = finding.path[:1]
-        if len(finding.path) > 1:
-            # An index in place of the name is printed as "an entry of".
-            path = (*path, 0)
-        change = Change(path, ABSENT, {})
-    else:
-        change = narrow_change(finding)
+    change = _select_change(finding)
     severity = finding.severity
     text = _describe_change(change, finding.kind)
     consequence = _format_reason(severity.rule, severity.reason)
@@ -91,6 +85,16 @@ def summarize_finding(finding: Finding) -> str:
     if consequence and (is_nested or _needs_consequence(severity)):
         return f"{consequence} ({text})"
     return text
+
+
+def _select_change(finding: Finding) -> Change:
+    """Return the change to describe. An addition loses its name, so that it reads the same in every stack."""
+    if finding.kind is not Kind.ADDITION or finding.expected is not ABSENT:
+        return narrow_change(finding)
+    collection, *child_name = finding.path
+    if child_name:
+        return Change((collection, _UNNAMED_ENTRY), ABSENT, {})
+    return Change((collection,), ABSENT, {})
 
 
 def _needs_consequence(severity: Severity) -> bool:

@@ -25,6 +25,7 @@ from driftwarden.reports.display import (
     format_suppressed,
     sort_findings,
     sort_gaps,
+    sort_suppressed,
     sort_uncompared,
     summarize_children,
     summarize_gaps,
@@ -118,7 +119,7 @@ def format_mismatches(report: StackReport) -> Iterator[StyledLine]:
 
 
 def _format_suppressed(report: StackReport) -> Iterator[StyledLine]:
-    shown, summaries = summarize_children(sort_findings(report.findings, suppressed=True))
+    shown, summaries = summarize_children(sort_suppressed(report.findings))
     yield from (StyledLine(f"  . {format_suppressed(finding)}", "dim") for finding in shown)
     yield from (StyledLine(f"  . {text} are suppressed; --json lists all", "dim") for text in summaries)
 

@@ -1,10 +1,7 @@
-"""Builds the `AlertDocument` of a message. One stack is a group of one.
+"""Builds the `AlertDocument` of a message, whose updates are the findings, problems and notices to send.
 
-Terms:
-    Update: A finding, problem or notice, compared with its last alert.
-    Outline: The message's updates, sorted by cause. It has a `scan` only if it is about a single stack.
-    Grouping: Why the updates share a message, such as `reminder`. Empty for one stack or rule file.
-    Leading: The finding that the subject and the commands refer to.
+An alert is about one stack, about a rule file, or about a group such as a reminder. `Outline` sorts the
+updates, and chooses the leading one, to which the subject and the commands refer.
 """
 
 from __future__ import annotations
@@ -103,8 +100,8 @@ def _build_document(
     change = get_change(outline)
     headline = build_headline(outline, entries)
     leading_id = ""
-    if outline.leading:
-        leading_id = entries.describe(outline.leading).id
+    if outline.leading_update:
+        leading_id = entries.describe(outline.leading_update).id
     return AlertDocument(
         schema_version=4,
         kind=kind,
@@ -145,7 +142,7 @@ def _build_subject(outline: Outline, headline: Headline, context: SenderContext)
         return format_subject(level, kind, context.name, headline)
     stack = outline.stacks[0]
     location = stack.region
-    if outline.scan and outline.scan.is_remote:
+    if outline.single_stack_scan and outline.single_stack_scan.is_remote:
         # The accounts of a fleet often have stacks of the same name.
         location = f"{stack.account} {stack.region}"
     if kind != "drift" and get_change(outline) == "persisting":
@@ -167,8 +164,8 @@ def _build_location(outline: Outline) -> dict[str, Any]:
     values["account"].update(update.id for update in outline.updates if update.cause.kind == "account")
     fields = {name: found.pop() for name, found in values.items() if len(found) == 1}
     fields["owner"] = outline.message.owner
-    if outline.scan:
-        fields["owner"] = outline.scan.history.owner
+    if outline.single_stack_scan:
+        fields["owner"] = outline.single_stack_scan.history.owner
     return fields
 
 
@@ -192,7 +189,7 @@ def _build_links(outline: Outline, context: SenderContext) -> dict[str, Any]:
             page = stored.location.page
     elif stored:
         links["report"] = AlertReport(problem=stored.storage_error)
-    if outline.scan is None and not outline.rule_file:
+    if outline.single_stack_scan is None and not outline.rule_file:
         page = context.page
     if page:
         links["page"] = page.uri
@@ -201,13 +198,13 @@ def _build_links(outline: Outline, context: SenderContext) -> dict[str, Any]:
 
 
 def _find_report(outline: Outline) -> StoredReport | None:
-    leading = outline.leading
+    leading = outline.leading_update
     if leading and leading.stack:
         report = outline.loader.load_report(leading.stack, outline.loader.load_finding(leading))
         if report:
             return report.stored
-    if outline.scan:
-        return outline.scan.stored
+    if outline.single_stack_scan:
+        return outline.single_stack_scan.stored
     return None
 
 
@@ -234,9 +231,9 @@ def _describe_cause(group: Sequence[Update], limit: int) -> AlertCause:
 
 
 def _describe_scan(outline: Outline, limit: int) -> AlertScan | None:
-    if outline.scan is None:
+    if outline.single_stack_scan is None:
         return None
-    report = outline.scan.report
+    report = outline.single_stack_scan.report
     error = None
     if report.error and not report.destroyed:
         error = AlertError(type=report.error.error_class, message=report.error.message)
@@ -246,7 +243,7 @@ def _describe_scan(outline: Outline, limit: int) -> AlertScan | None:
         finished_at=report.finished_at,
         summary=report.summary,
         levels={level: count for level, count in report.levels.items() if count},
-        suppressed=Counter(finding.level for finding in outline.scan.history.suppressed),
+        suppressed=Counter(finding.level for finding in outline.single_stack_scan.history.suppressed),
         scanned_resources=report.scanned_resources[:limit],
         during_deployment=report.during_deployment,
         warnings=report.warnings[:limit],

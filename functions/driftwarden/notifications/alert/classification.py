@@ -1,7 +1,6 @@
 """Works out the `kind`, `severity`, `change` and `exitStatus` of an alert.
 
-An outline has the alert's updates: its findings, problems and notices. It has a `scan` only if the alert is
-about a single stack.
+The outline has the alert's updates: its findings, problems and notices.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ _KINDS: Final[tuple[AlertKind, ...]] = get_args(AlertKind)
 
 def get_kind(outline: Outline) -> AlertKind:
     """Return the alert's `kind`. Only `resolved` says that its stacks have no open finding."""
-    scan = outline.scan
+    scan = outline.single_stack_scan
     if scan and scan.report.destroyed:
         return "destroyed"
     if scan and scan.report.error:
@@ -66,8 +65,8 @@ def get_change(outline: Outline) -> AlertChange:
 
 def get_exit_status(outline: Outline) -> int:
     """Return the combined exit status of the alert's stacks and open problems."""
-    if outline.scan:
-        return _get_scan_status(outline.scan)
+    if outline.single_stack_scan:
+        return _get_scan_status(outline.single_stack_scan)
     statuses = {update.exit_status for update in outline.updates}
     for update in outline.updates:
         problem = update.item

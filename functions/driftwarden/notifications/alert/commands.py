@@ -1,8 +1,4 @@
-"""The next steps of an alert. Every command that takes a finding is for the leading one.
-
-The leading finding is the one in the subject. `Outline.scan` is set only for an alert about a single stack.
-An inventory is the alert with a fleet's first findings.
-"""
+"""The next steps of an alert. Every command that takes a finding is for the leading one, in the subject."""
 
 from __future__ import annotations
 
@@ -48,16 +44,16 @@ def _list_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> li
     if outline.rule_file:
         return _list_rule_file_steps(outline, context.deployment)
     steps = _list_leading_steps(outline, context.deployment)
-    if outline.scan is None:
+    if outline.single_stack_scan is None:
         steps += _list_overview_steps(outline, context.deployment)
-    elif outline.leading is None or outline.leading.cause.kind != "drift":
-        steps = _list_stack_steps(outline.scan, kind) + steps
+    elif outline.leading_update is None or outline.leading_update.cause.kind != "drift":
+        steps = _list_stack_steps(outline.single_stack_scan, kind) + steps
     return steps + _list_account_steps(outline, steps, context)
 
 
 def _list_leading_steps(outline: Outline, deployment: str) -> list[NextStep]:
     """List the commands for the leading finding. A transient value is already gone, so it has none."""
-    update = outline.leading
+    update = outline.leading_update
     if update is None or update.stack is None or update.change == "transient":
         return []
     stack = update.stack
@@ -114,7 +110,7 @@ def _list_stack_steps(scan: StackScan, kind: AlertKind) -> list[NextStep]:
     commands = StackCommands.from_scan_report(scan.report)
     if scan.report.error:
         return _list_failure_steps(scan.report, commands)
-    if scan.gaps:
+    if scan.incomplete_resources:
         return [NextStep("Details", commands.format_stack_command("explain"))]
     arguments = ["status", scan.report.stack]
     if scan.history.suppressed:
@@ -142,7 +138,7 @@ def _list_account_steps(
     """Say which credentials the commands need, unless the alert is about one stack of our own account."""
     verbs = {step.command.split()[1] for step in steps if step.command}
     account = get_arn_account(context.topics[Route.TOPIC])
-    if not verbs or (outline.scan and not outline.scan.is_remote):
+    if not verbs or (outline.single_stack_scan and not outline.single_stack_scan.is_remote):
         return []
     text = f"Run these in account {account}"
     if outline.stacks and outline.stacks[0].account != account:

@@ -4,7 +4,6 @@ Terms:
     Update: A finding, problem or notice, compared with its last alert.
     Transient: A value that was gone before it was sent.
     Unverified: An open finding that the last scan could not check.
-    Unlisted: An open finding of the stack that the message is not about.
 """
 
 from __future__ import annotations
@@ -70,15 +69,15 @@ class EntryBuilder:
         """Return at most `limit` updates for each list, in the outline's order."""
         lists = EntryLists()
         selected = set()
-        for name, updates in group_by(self._rank_updates(), _get_list_name).items():
+        for list_name, updates in group_by(self._rank_updates(), _get_list_name).items():
             selected.update(updates[:limit])
             if len(updates) > limit:
-                lists.omitted[name] = len(updates) - limit
+                lists.omitted[list_name] = len(updates) - limit
         for update in self._outline.updates:
             if update in selected:
                 self._add_update(lists, update)
-        if scan := self._outline.scan:
-            self._add_unlisted(lists, scan, limit)
+        if scan := self._outline.single_stack_scan:
+            self._add_other_open_findings(lists, scan, limit)
             _add_gaps(lists, scan, limit)
         return lists
 
@@ -92,22 +91,22 @@ class EntryBuilder:
 
     def _add_update(self, lists: EntryLists, update: Update) -> None:
         """Add an update to each list that applies. An acceptance can also be in `notices` and `closed`."""
-        name = _get_list_name(update)
-        if name == "problems":
+        list_name = _get_list_name(update)
+        if list_name == "problems":
             lists.problems.append(self._build_notice(update))
             return
         if isinstance(update.item, Notice):
             lists.notices.append(self._build_notice(update))
-        if name == "notices":
+        if list_name == "notices":
             return
         entry = self.describe(update)
-        if name == "accepted":
+        if list_name == "accepted":
             lists.accepted.append(entry)
-        elif name == "transient":
+        elif list_name == "transient":
             lists.transient.append(entry)
-        elif name == "findings" and self._outline.is_unverified(update):
+        elif list_name == "findings" and self._outline.is_unverified(update):
             lists.unverified.append(entry)
-        elif name == "findings":
+        elif list_name == "findings":
             lists.findings.append(entry)
         if self._is_end(update):
             lists.closed.append(entry)
@@ -123,10 +122,10 @@ class EntryBuilder:
             return not update.alert_record.is_open and not finding.revisions.is_end_unchecked
         return update in self._outline.replaced_ends.values()
 
-    def _add_unlisted(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
+    def _add_other_open_findings(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
         """Fill the remaining room with the other open findings in the scope of the scan."""
         stack = scan.history.stack_id
-        for finding in scan.unlisted:
+        for finding in scan.other_open_findings:
             if finding.is_scan_health or not scan.report.covers(finding.logical_id):
                 continue
             entries = lists.findings
@@ -232,11 +231,11 @@ def _describe_without_history(update: Update) -> AlertFinding:
 
 def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
     """List the uncompared resources that the alert is about, and fill the remaining room with the others."""
-    for resource in scan.gaps[:limit]:
+    for resource in scan.incomplete_resources[:limit]:
         lists.not_compared.append(_describe_gap(resource).model_copy(update={"update": "incomplete"}))
-    if len(scan.gaps) > limit:
-        lists.omitted["notCompared"] = len(scan.gaps) - limit
-    due = {resource.logical_id for resource in scan.gaps}
+    if len(scan.incomplete_resources) > limit:
+        lists.omitted["notCompared"] = len(scan.incomplete_resources) - limit
+    due = {resource.logical_id for resource in scan.incomplete_resources}
     others = [resource for resource in scan.report.uncompared if resource.logical_id not in due]
     lists.not_compared += map(_describe_gap, others[: limit - len(lists.not_compared)])
 

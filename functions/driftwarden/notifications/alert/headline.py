@@ -64,8 +64,8 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
     if outline.is_grouped:
         return _describe_group(outline, entries)
     headline = _describe_stack(outline, entries)
-    if outline.scan:
-        worse = _count_worse_findings(outline.scan, get_severity(outline))
+    if outline.single_stack_scan:
+        worse = _count_worse_findings(outline.single_stack_scan, get_severity(outline))
         headline = headline._replace(counts=headline.counts + worse)
     return headline
 
@@ -88,27 +88,27 @@ def _describe_rule_file(outline: Outline) -> str:
 
 
 def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
-    scan = outline.scan
+    scan = outline.single_stack_scan
     if scan and (scan.report.destroyed or scan.report.error):
         return _describe_unscanned_stack(scan.report, get_severity(outline))
     counts = _count_words(outline)
-    if outline.leading:
+    if outline.leading_update:
         return _describe_leading(
-            entries.describe(outline.leading), _get_word(outline, outline.leading), counts
+            entries.describe(outline.leading_update), _get_word(outline, outline.leading_update), counts
         )
     return _describe_without_leading(outline, entries, counts)
 
 
 def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: Counter[str]) -> Headline:
     """Name a single failed operation, uncompared resource or ended finding. Otherwise, list the counts."""
-    scan = outline.scan
+    scan = outline.single_stack_scan
     first = outline.updates[0]
     if scan is None:
         return Headline(format_cause(first.cause))
     if counts.total() == 1 and first.cause.topic == "stackFailed":
         return Headline("a stack operation failed")
-    if counts.total() == 1 and scan.gaps:
-        return Headline(f"{_format_name(scan.gaps[0])} not compared")
+    if counts.total() == 1 and scan.incomplete_resources:
+        return Headline(f"{_format_name(scan.incomplete_resources[0])} not compared")
     if counts.total() == 1 and first.change == "ended":
         finding = entries.describe(first)
         if not finding.names_resource:
@@ -149,8 +149,8 @@ def _count_words(outline: Outline) -> Counter[str]:
     for update in outline.updates:
         if update.cause.kind not in ("failed", "incomplete"):
             counts[_get_word(outline, update)] += 1
-    if outline.scan:
-        counts["not compared"] = len(outline.scan.gaps)
+    if outline.single_stack_scan:
+        counts["not compared"] = len(outline.single_stack_scan.incomplete_resources)
     return Counter({word: count for word, count in counts.items() if count})
 
 
@@ -164,7 +164,7 @@ def _get_word(outline: Outline, update: Update) -> str:
 
 def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> str:
     """Format `; 2 critical open` if the stack has open findings that are more severe than the alert."""
-    levels = [finding.level for finding in scan.also_open]
+    levels = [finding.level for finding in scan.other_drift]
     if not levels or (severity and severity.is_at_least(levels[0])):
         return ""
     return f"; {levels.count(levels[0]):,} {levels[0]} open"
@@ -199,7 +199,7 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
     first = group[0]
     if first.stack is None and isinstance(first.item, Notice):
         return [update.item.message.rstrip(".") for update in group if isinstance(update.item, Notice)]
-    if outline.leading is None or first.cause.kind == "accepted":
+    if outline.leading_update is None or first.cause.kind == "accepted":
         return [format_cause(first.cause)]
     sentences = [remove_details(entries.describe(u).summary) for u in group[:_MAX_COMPARED_SENTENCES]]
     if first.change == "transient":

@@ -1,8 +1,7 @@
 """The lines of an alert before and after its entries.
 
-An outline has the alert's updates, and a `scan` if it is about a single stack. Its `grouping` says why the
-updates share a message: an `inventory` has a fleet's first findings, and an `overflow` has those beyond an
-account's limit of alerts. Only a reminder has an `interval`.
+The `grouping` says why the updates share a message: an `inventory` has a fleet's first findings, and an
+`overflow` has those beyond an account's limit of alerts. Only a reminder has an `interval`.
 """
 
 from __future__ import annotations
@@ -55,8 +54,8 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
     """List the lines about what the entries do not show."""
     notes = []
-    if scan := outline.scan:
-        notes.append(_count_unlisted(scan))
+    if scan := outline.single_stack_scan:
+        notes.append(_count_other_findings(scan))
         notes.append(_describe_conditions(scan, kind))
         if kind in ("accepted", "notice"):
             # The last warnings name the buckets whose rules and acceptances applied.
@@ -78,13 +77,13 @@ def format_extent(stacks: int, accounts: int) -> str:
     return f"{format_count(stacks, 'stack')} of {format_count(accounts, 'account')}"
 
 
-def _count_unlisted(scan: StackScan) -> str:
+def _count_other_findings(scan: StackScan) -> str:
     sentences = []
-    if scan.also_open:
-        sentences.append(f"Also open: {format_levels(finding.level for finding in scan.also_open)}.")
+    if scan.other_drift:
+        sentences.append(f"Also open: {format_levels(finding.level for finding in scan.other_drift)}.")
     if suppressed := scan.history.suppressed:
         sentences.append(f"Suppressed: {format_levels(finding.level for finding in suppressed)}.")
-    if scan.report.uncompared and not scan.gaps:
+    if scan.report.uncompared and not scan.incomplete_resources:
         sentences.append(f"Not compared: {len(scan.report.uncompared)}.")
     return " ".join(sentences)
 

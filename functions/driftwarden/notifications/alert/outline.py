@@ -31,14 +31,14 @@ class StackScan:
 
     Attributes:
         stored: The most recent report that has one of the message's open findings, or else the last one.
-        unlisted: The open findings that the message is not about, most severe first.
-        gaps: The resources with a gap that the user can clear, if the message is about those gaps.
+        other_open_findings: The open findings that the message is not about, most severe first.
+        incomplete_resources: Those with a gap that the user can clear, if the message is about that.
     """
 
     history: FindingHistory
     stored: StoredReport
-    unlisted: list[TrackedFinding]
-    gaps: list[ResourceResult]
+    other_open_findings: list[TrackedFinding]
+    incomplete_resources: list[ResourceResult]
 
     @property
     def report(self) -> ScanReport:
@@ -50,9 +50,9 @@ class StackScan:
         return self.report.scanner is not None and self.report.scanner.account != self.report.account
 
     @property
-    def also_open(self) -> list[TrackedFinding]:
-        """The unlisted findings that count as drift. They do not rate the alert, so they page nobody."""
-        return [finding for finding in self.unlisted if finding.is_resource_drift]
+    def other_drift(self) -> list[TrackedFinding]:
+        """The other open findings that count as drift. They do not rate the alert, so they page nobody."""
+        return [finding for finding in self.other_open_findings if finding.is_resource_drift]
 
 
 @dataclass(frozen=True)
@@ -116,9 +116,11 @@ class Outline:
         return list_stacks(self.updates)
 
     @cached_property
-    def leading(self) -> Update | None:
+    def leading_update(self) -> Update | None:
         """The finding that the subject and the commands refer to, unless they are about something else."""
-        if self.scan and (self.scan.report.error or self.scan.report.destroyed):
+        if self.single_stack_scan and (
+            self.single_stack_scan.report.error or self.single_stack_scan.report.destroyed
+        ):
             return None
         if self.grouping == "deleted":
             return None
@@ -133,23 +135,23 @@ class Outline:
         return None
 
     @cached_property
-    def scan(self) -> StackScan | None:
+    def single_stack_scan(self) -> StackScan | None:
         """The stack of a message without a grouping, if its history and report can be loaded."""
         if self.is_grouped or not self.stacks:
             return None
         stack = self.stacks[0]
         history = self.loader.load_history(stack)
-        listed = [f for f in map(self.loader.load_finding, self.updates) if f and f.is_open]
-        newest = max(listed, key=lambda finding: finding.timeline.last_seen, default=None)
+        open_findings = [f for f in map(self.loader.load_finding, self.updates) if f and f.is_open]
+        newest = max(open_findings, key=lambda finding: finding.timeline.last_seen, default=None)
         report = self.loader.load_report(stack, newest)
         if history is None or report is None:
             return None
-        keys = {finding.key for finding in listed}
+        keys = {finding.key for finding in open_findings}
         return StackScan(
             history=history,
             stored=report.stored,
-            unlisted=[finding for finding in history.open_findings if finding.key not in keys],
-            gaps=self._list_gaps(stack, listed),
+            other_open_findings=[finding for finding in history.open_findings if finding.key not in keys],
+            incomplete_resources=self._list_incomplete_resources(stack, open_findings),
         )
 
     def is_unverified(self, update: Update) -> bool:
@@ -164,8 +166,10 @@ class Outline:
                 by_key[finding.key] = update
         return by_key
 
-    def _list_gaps(self, stack: StackId, listed: Sequence[TrackedFinding]) -> list[ResourceResult]:
-        for finding in listed:
+    def _list_incomplete_resources(
+        self, stack: StackId, open_findings: Sequence[TrackedFinding]
+    ) -> list[ResourceResult]:
+        for finding in open_findings:
             if finding.logical_id != COVERAGE_GAP_ID:
                 continue
             if report := self.loader.load_report(stack, finding):

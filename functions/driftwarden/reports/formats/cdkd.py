@@ -25,7 +25,12 @@ from driftwarden.core.findings import (
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Outcome, Path, SeverityLevel, SourceKind
 from driftwarden.core.redacted import get_parent_path
-from driftwarden.reports.display import get_identifiers, get_sides, list_warnings, sort_findings
+from driftwarden.reports.display import (
+    get_identifiers,
+    get_sides,
+    list_warnings,
+    sort_suppressed,
+)
 from driftwarden.reports.records import dump_record
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 
@@ -66,7 +71,7 @@ def _build_groups(report: StackReport) -> dict[str, list[Any]]:
                 groups[name].append(entry)
 
     groups["severities"].sort(key=_rank_severity_entry)
-    suppressed = sort_findings(report.findings, suppressed=True)
+    suppressed = sort_suppressed(report.findings)
     groups["suppressed"] = [dump_record(replace(finding, id="")) for finding in suppressed]
     groups["warnings"] = list_warnings(report.warnings, report.resources)
     return groups

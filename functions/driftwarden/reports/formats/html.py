@@ -23,6 +23,7 @@ from driftwarden.reports.display import (
     list_warnings,
     sort_findings,
     sort_gaps,
+    sort_suppressed,
     summarize_children,
 )
 from driftwarden.reports.document import ScanReport
@@ -194,7 +195,7 @@ def _build_groups(scan: ScanReport, summaries: list[str]) -> list[_Group]:
             text += f"; potential severity: {resource.potential_severity}"
         uncompared.append(text)
 
-    suppressed = sort_findings(scan.findings, suppressed=True)
+    suppressed = sort_suppressed(scan.findings)
     is_severe = any(finding.severity.level.is_at_least(SeverityLevel.HIGH) for finding in suppressed)
     suppressed_lines = [f"{format_suppressed(item)} {format_difference(item)}" for item in suppressed]
     groups = [

@@ -25,6 +25,7 @@ from driftwarden.reports.display import (
     get_identifiers,
     list_quiet_gaps,
     sort_findings,
+    sort_suppressed,
 )
 from driftwarden.reports.document import ScanReport
 
@@ -81,7 +82,7 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
     elif resource.cause or resource.gaps:
         ET.SubElement(case, "skipped", message="not fully compared")
 
-    notes = [format_suppressed(finding) for finding in sort_findings(findings, suppressed=True)]
+    notes = [format_suppressed(finding) for finding in sort_suppressed(findings)]
     notes += [format_gap(resource, gap) for gap in list_quiet_gaps(resource)]
     if notes:
         ET.SubElement(case, "system-out").text = "\n".join(notes)

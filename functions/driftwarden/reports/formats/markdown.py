@@ -20,6 +20,7 @@ from driftwarden.reports.display import (
     list_unsupported,
     list_warnings,
     sort_findings,
+    sort_suppressed,
     summarize_gaps,
 )
 from driftwarden.reports.document import ScanReport
@@ -42,7 +43,7 @@ def render(scans: Sequence[ScanReport]) -> bytes:
     suppressed = [
         f"- {_format_stack(scan)}: {format_code_span(shorten(text, 2 * _MAX_TEXT_LENGTH))}"
         for scan in scans
-        for text in map(format_suppressed, sort_findings(scan.findings, suppressed=True))
+        for text in map(format_suppressed, sort_suppressed(scan.findings))
     ]
     summary = _format_summary(scans, len(pairs))
     if suppressed:

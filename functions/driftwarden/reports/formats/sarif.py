@@ -20,6 +20,7 @@ from driftwarden.reports.display import (
     list_warnings,
     sort_findings,
     sort_gaps,
+    sort_suppressed,
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.version import __version__
@@ -131,7 +132,7 @@ def _build_result(scan: ScanReport, finding: Finding) -> dict[str, Any]:
 
 def _build_notifications(scan: ScanReport) -> Iterator[dict[str, Any]]:
     # As results, GitHub would show these as open alerts: it ignores `suppressions`.
-    notes = list(map(format_suppressed, sort_findings(scan.findings, suppressed=True)))
+    notes = list(map(format_suppressed, sort_suppressed(scan.findings)))
     notes += (
         f"not compared: {format_gap(resource, gap)}"
         for resource, gap in sort_gaps(scan.resources)
