@@ -1,42 +1,23 @@
-"""The recommended actions for findings, shared by alerts, reports and `explain`.
-
-A finding without a `path` is a deleted resource. The gate is the workflow that reverts a finding after a
-second person approves. `accept` tolerates one live value, and `ignore` adds a rule to the rule file.
-"""
+"""A recommended action, and those for a deleted resource. Alerts, reports and `explain` share them."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.core.advice import (
-    DEFAULT_DEPLOYMENT,
     DRIFT_AWARE_CHANGE_SET,
-    REPLACE_LEAKED_KEY,
     SOURCE_ADVICE,
-    format_cli_command,
-    format_stack_command,
 )
-from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
-from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
-from driftwarden.reports.display import format_location
-from driftwarden.reports.document import ScanReport
+from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import get_schema
-from driftwarden.secrets import MASK
 
-MAX_ADVISED_FINDINGS: Final = 3
-_MAX_LOCATION_LENGTH: Final = 100
-_REVERT_REASON: Final = "undo drift"
-_SUPPRESS_REASONS: Final = {"accept": "intended change", "ignore": "changed by another tool"}
-_REPAIR: Final = "CloudFormation reports {status}, so undo the change by hand, or repair the stack first"
-_DRIFTWARDEN: Final = ManagingTool(
-    "Driftwarden", "", "It never reverts its own stacks, so restore the value by hand"
+REPAIR_ADVICE: Final = (
+    "CloudFormation reports {status}, so undo the change by hand, or repair the stack first"
 )
 
 
@@ -53,215 +34,8 @@ class NextStep:
         return escape_controls(f"{self.text}.")
 
 
-@dataclass(frozen=True, slots=True)
-class StackCommands:
-    """Builds the CLI commands for one stack.
-
-    `options` select its state and credentials. `gate` is the deployment that approves its reverts, if any.
-    `account` is set if a scanner watches the stack. `is_own` marks a stack of a Driftwarden deployment.
-    `failed_status` is set for a failed stack. Then no step offers a revert, `accept`, `keep` or a deploy.
-    """
-
-    ref: StackRef
-    options: tuple[str, ...] = ()
-    deployment: str = DEFAULT_DEPLOYMENT
-    ignores_undeclared: bool = False
-    gate: str = ""
-    account: str = ""
-    is_own: bool = False
-    failed_status: str = ""
-
-    @classmethod
-    def from_scan_report(cls, document: ScanReport) -> StackCommands:
-        """Create commands with the state bucket and deployment options of a stored scan."""
-        ref = document.stack_id.ref
-        scanner = document.scanner
-        options = list_state_options(ref, document.state, document.account)
-        commands = cls(ref, options).with_origin(document.state)
-        if scanner is None:
-            return commands
-        if scanner.has_gate:
-            commands = replace(commands, gate=scanner.deployment)
-        return replace(
-            commands,
-            deployment=scanner.deployment,
-            ignores_undeclared=scanner.ignores_undeclared,
-            account=document.account,
-        )
-
-    def with_origin(self, origin: StateOrigin | None) -> StackCommands:
-        """Return the commands, limited to those that the stack allows."""
-        if origin is None:
-            return self
-        return replace(self, is_own=origin.is_own, failed_status=origin.failed_status)
-
-    @property
-    def tool(self) -> ManagingTool | None:
-        """The tool that writes the stack's template, if any. Then no step offers a revert or `keep`."""
-        if self.is_own:
-            return _DRIFTWARDEN
-        return find_managing_tool(self.ref)
-
-    def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
-        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more.
-
-        Advice replaces the revert for a leaked access key, a failed stack, a stack that a tool manages, and a
-        value that cannot be restored. The first of these that applies is used.
-        """
-        if finding.severity.is_leaked_key:
-            yield NextStep(REPLACE_LEAKED_KEY)
-        elif self.failed_status:
-            yield NextStep(_REPAIR.format(status=self.failed_status))
-        elif self.tool:
-            yield NextStep(self.tool.note)
-        elif not finding.revertible:
-            yield NextStep("A revert cannot restore this. The details say how to recover it")
-        elif self.gate:
-            yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
-        else:
-            yield NextStep("Revert with your own permissions", self._format_revert(finding))
-        if finding.path and not finding.severity.is_leaked_key:
-            if not self.failed_status:
-                yield NextStep("Accept", self._format_suppress_command("accept", finding))
-            yield NextStep("Ignore", self._format_suppress_command("ignore", finding))
-        yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
-
-    def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
-        """Yield the ways to undo or keep the first findings. No command acts on more than one finding.
-
-        A failed stack gets only advice on recovery and repair. For any other, the order is: deletions that no
-        revert undoes, the commands of each other finding, the gate's input, and where to find the remaining
-        commands.
-
-        Args:
-            findings: Unsuppressed findings, most important first.
-        """
-        if self.failed_status:
-            yield from self._iter_failure_steps(findings)
-            return
-        tool = self.tool
-        with_commands = [item for item in findings if item.path or (item.revertible and not tool)]
-        deleted_types = [item.resource_type for item in findings if item not in with_commands]
-        yield from _iter_deletion_steps(self.ref, deleted_types, tool)
-        if tool and with_commands and not deleted_types:  # The steps for a deletion have the note.
-            yield NextStep(tool.note)
-        for finding in with_commands[:MAX_ADVISED_FINDINGS]:
-            if finding.severity.is_leaked_key:
-                yield NextStep(REPLACE_LEAKED_KEY)
-            elif tool:
-                name = _format_name(finding)
-                yield NextStep(f"To accept {name}", self._format_suppress_command("accept", finding))
-            else:
-                yield from self._iter_finding_steps(finding)
-
-        revertible = [item for item in with_commands if item.revertible]
-        if revertible and self.gate and not tool:
-            first = revertible[0]
-            name = _format_name(first)
-            yield NextStep(
-                f"To request the revert of {name} without the CLI, start the `revert` state machine with",
-                json.dumps({"findings": [first.id], "reason": _REVERT_REASON}),
-            )
-        if len(with_commands) > MAX_ADVISED_FINDINGS:
-            yield NextStep(
-                "For the commands of the other findings, open the HTML report or create one",
-                self.format_drift("--format", "html", "-o", "report.html"),
-            )
-
-    def _iter_failure_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
-        if any(finding.severity.is_leaked_key for finding in findings):
-            yield NextStep(REPLACE_LEAKED_KEY)
-        yield from _iter_recovery_steps([finding.resource_type for finding in findings if not finding.path])
-        if not all(finding.severity.is_leaked_key for finding in findings):
-            yield NextStep(_REPAIR.format(status=self.failed_status))
-
-    def _iter_finding_steps(self, finding: Finding) -> Iterator[NextStep]:
-        name = _format_name(finding)
-        if finding.revertible and self.gate:
-            yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
-        if finding.revertible:
-            text = f"To undo {name} with your own permissions (shows a plan and asks first)"
-            yield NextStep(text, self._format_revert(finding))
-        else:
-            yield NextStep(
-                f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "
-                "hand, or change it in the app (new code, for a function) and deploy"
-            )
-        if not finding.path:
-            return
-        yield NextStep(
-            "If it is intended, update the template, or accept it",
-            self._format_suppress_command("accept", finding),
-        )
-        if self.account:  # `ignore` needs the results of a scanner.
-            yield NextStep(
-                "If a tool keeps making this change", self._format_suppress_command("ignore", finding)
-            )
-        # A report cannot tell a mask in the state from a value that the scan redacted.
-        if finding.expected == MASK:
-            yield NextStep(
-                f"If the stack itself records {name} as {MASK}, it cannot be reverted or accepted. "
-                "Use a secret reference in the app, or add an ignore rule"
-            )
-
-    def _format_revert(self, finding: Finding) -> str:
-        return self.format_drift("--revert", "--only", finding.id)
-
-    def _format_suppress_command(self, verb: str, finding: Finding) -> str:
-        """Return an `accept` or `ignore` command. Both show the change and ask first."""
-        arguments = [verb, finding.id]
-        if verb == "ignore" and finding.status and finding.status.tool_role:
-            # The command may be pasted hours later, when someone else has written the value.
-            arguments += ["--by", finding.status.tool_role]
-        return format_cli_command(
-            self.deployment, *arguments, "--reason", _SUPPRESS_REASONS[verb], *self.options
-        )
-
-    def format_stack_command(self, verb: str) -> str:
-        """Return a `scan` or `explain` command for the stack."""
-        return format_stack_command(self.deployment, verb, StackId.from_ref(self.ref, self.account))
-
-    def format_drift(self, *arguments: str) -> str:
-        """Return a `drift` command that compares as the scanner does."""
-        words = ["drift", self.ref.name]
-        if self.ref.source is SourceKind.CDKD:
-            words.append("--strict")
-        words += arguments
-        if self.ignores_undeclared:
-            words += ["--undeclared", "ignore"]
-        words += ["--stack-region", self.ref.region, *SOURCE_ADVICE[self.ref.source].options, *self.options]
-        return format_cli_command(self.deployment, *words)
-
-
-def _format_name(finding: Finding) -> str:
-    return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
-
-
-def format_revert_request(gate: str, finding_id: str) -> str:
-    """Return the command that asks the approvers of the deployment `gate` to revert a finding."""
-    return format_cli_command(gate, "revert", "request", finding_id, "--reason", _REVERT_REASON)
-
-
-def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) -> tuple[str, ...]:
-    """Return `--state-bucket` and `--state-prefix` where they differ from cdkd's defaults.
-
-    Args:
-        ref: The stack.
-        origin: Bucket and key of its state file; without one there are no options.
-        account: Account id, which determines the default bucket name.
-    """
-    if origin is None or not origin.bucket:
-        return ()
-    prefix = origin.key.rpartition(f"/{ref.name}/")[0]
-    options = []
-    if origin.bucket != f"cdkd-state-{account}":
-        options += ["--state-bucket", origin.bucket]
-    if prefix != "cdkd":
-        options += ["--state-prefix", prefix]
-    return tuple(options)
-
-
-def _iter_recovery_steps(resource_types: Sequence[str]) -> Iterator[NextStep]:
+def iter_recovery_steps(resource_types: Sequence[str]) -> Iterator[NextStep]:
+    """Yield each service's own way to recover a deleted resource or its data."""
     for declaration in filter(None, map(get_declaration, dict.fromkeys(resource_types))):
         if declaration.undelete:
             yield NextStep(f"First try to recover the {declaration.name} with {declaration.undelete}")
@@ -269,13 +43,13 @@ def _iter_recovery_steps(resource_types: Sequence[str]) -> Iterator[NextStep]:
             yield NextStep(f"To recover the data of the {declaration.name}, use {declaration.restore}")
 
 
-def _iter_deletion_steps(
+def iter_deletion_steps(
     stack: StackRef, resource_types: Sequence[str], tool: ManagingTool | None
 ) -> Iterator[NextStep]:
     """Yield each service's own way to recover the resource or its data, then how to recreate it."""
     if not resource_types:
         return
-    yield from _iter_recovery_steps(resource_types)
+    yield from iter_recovery_steps(resource_types)
     if tool:
         yield NextStep(tool.note)
         return
@@ -305,6 +79,6 @@ def format_deletion_advice(stack: StackRef, resource_type: str, failed_status: s
         failed_status: Set for a failed stack, such as `DELETE_FAILED`. The advice then has no deploy.
     """
     if failed_status:
-        steps = [*_iter_recovery_steps([resource_type]), NextStep(_REPAIR.format(status=failed_status))]
+        steps = [*iter_recovery_steps([resource_type]), NextStep(REPAIR_ADVICE.format(status=failed_status))]
         return " ".join(map(str, steps))
-    return " ".join(map(str, _iter_deletion_steps(stack, [resource_type], find_managing_tool(stack))))
+    return " ".join(map(str, iter_deletion_steps(stack, [resource_type], find_managing_tool(stack))))

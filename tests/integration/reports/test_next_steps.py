@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import StackCommands
+from driftwarden.reports.stack_commands import StackCommands
 from tests.support.cli.printed_commands import extract_commands, find_command
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
 from tests.support.handlers.scanner import ScannerHarness

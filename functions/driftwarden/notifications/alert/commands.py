@@ -18,7 +18,8 @@ from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import NextStep, StackCommands
+from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.stack_commands import StackCommands
 
 _MAX_STEP_LENGTH: Final = 1_200
 

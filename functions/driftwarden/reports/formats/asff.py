@@ -12,7 +12,7 @@ from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.reports.display import format_actor, format_description, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import StackCommands
+from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.version import __version__
 

@@ -28,8 +28,8 @@ from driftwarden.reports.display import (
 )
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.value_diff import DiffLine, format_diff_side
-from driftwarden.reports.next_steps import StackCommands
 from driftwarden.reports.sentence import remove_details, summarize_finding
+from driftwarden.reports.stack_commands import StackCommands
 
 _EXPECTED_LABELS: Final = {
     Source.TEMPLATE: "Template",

@@ -18,7 +18,7 @@ from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
-from driftwarden.reports.next_steps import StackCommands
+from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests

@@ -8,7 +8,8 @@ from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import Outcome, SourceKind
-from driftwarden.reports.next_steps import NextStep, StackCommands
+from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 
 

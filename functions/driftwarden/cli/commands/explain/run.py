@@ -29,7 +29,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import NotComparedCause, StackId, StackRef
 from driftwarden.findings.model import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import StackCommands, list_state_options
+from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.attributor import Attributor

@@ -18,8 +18,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.display import format_resource, sort_findings
-from driftwarden.reports.next_steps import StackCommands
 from driftwarden.reports.rule_text import format_ignore_rule
+from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.reports.text import format_report
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
