@@ -6,7 +6,9 @@ import re
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if, is_later_version
+from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.versions import is_later_version
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty

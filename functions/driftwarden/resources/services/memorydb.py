@@ -1,11 +1,12 @@
 """Amazon MemoryDB."""
 
-from driftwarden.resources.services.elasticache import normalize_access_string
-from driftwarden.resources.spec.controllers import accept_if, is_automatic_upgrade
+from driftwarden.resources.services.elasticache.user import normalize_access_string
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.versions import is_automatic_upgrade
 
 USER = ResourceType(
     name="AWS::MemoryDB::User",

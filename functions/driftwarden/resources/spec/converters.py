@@ -10,7 +10,6 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from ipaddress import ip_address, ip_network
 from typing import Any, NamedTuple
 
 from driftwarden.core.model import ABSENT
@@ -320,47 +319,14 @@ iso_time = Converter(read=_format_timestamp, write=lambda value: value)
 """Converts a datetime to ISO 8601 in UTC with milliseconds, which requests also accept."""
 
 
-def build_collation_key(text: str) -> tuple[str, str]:
-    """Return a case-insensitive sort key that orders punctuation, then digits, then letters."""
-    ranked = []
-    for character in text.lower():
-        if character.isalpha():
-            ranked.append(f"2{character}")
-        elif character.isdigit():
-            ranked.append(f"1{character}")
-        else:
-            ranked.append(f"0{character}")
-    return "".join(ranked), text.swapcase()
 
 
-_IP_PROTOCOLS = {"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
 
 
-def normalize_ip_protocol(text: str) -> str:
-    """Return an IP protocol as EC2 stores it: `6` and `TCP` become `tcp`.
-
-    EC2 names only ICMP, TCP, UDP and ICMPv6; other numbers are unchanged (EC2 API, IpPermission).
-    """
-    return _IP_PROTOCOLS.get(text, text.lower())
 
 
-def normalize_cidr(text: str) -> str:
-    """Normalize an address or CIDR block (`10.20.1.0/16` -> `10.20.0.0/16`); leave other text unchanged."""
-    try:
-        if "/" in text:
-            return str(ip_network(text, strict=False))
-        return str(ip_address(text))
-    except ValueError:
-        return text
 
 
-def sort_by(*fields: str) -> ConvertFunction:
-    """Build a converter that sorts objects by the given fields, ignoring case."""
-
-    def build_key(item: Mapping[str, Any]) -> tuple[str, str]:
-        return build_collation_key(" ".join(str(item.get(field, "")) for field in fields))
-
-    return lambda values: sorted(values, key=build_key)
 
 
 def wrap_items(field: str, convert: ConvertFunction) -> ConvertFunction:

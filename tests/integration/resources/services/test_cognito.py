@@ -10,7 +10,8 @@ from moto.backends import get_backend
 
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.declarations import get_written_properties
-from driftwarden.resources.services.cognito.user_pool import _POOL, _PRESERVED_FIELDS, USER_POOL
+from driftwarden.resources.services.cognito.pool_writes import _PRESERVED_FIELDS, UPDATE_POOL
+from driftwarden.resources.services.cognito.user_pool import USER_POOL
 from driftwarden.scan.settings import ScanSettings
 from scripts.generate.service_models import get_operation_model
 from tests.support.reverts.gaps import stub_operations
@@ -148,7 +149,7 @@ def build_pool_responses(mfa: dict[str, Any] | None = None, **fields: Any) -> di
 def test_resends_every_update_field() -> None:
     known = set(get_operation_model("cognito-idp", "UpdateUserPool").input_shape.members)
     excluded = {"UserPoolId", "PoolName", "UserPoolTags"}
-    assert {*get_written_properties(USER_POOL, _POOL), *_PRESERVED_FIELDS} - {
+    assert {*get_written_properties(USER_POOL, UPDATE_POOL), *_PRESERVED_FIELDS} - {
         "UserPoolName"
     } == known - excluded
 

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.services.elasticache import CACHE_CLUSTER
+from driftwarden.resources.services.elasticache.cluster import CACHE_CLUSTER
 from driftwarden.resources.spec.warnings import RevertWarning
 from tests.support.reverts.requests import capture_writes, make_resource_state
 from tests.support.reverts.sandbox import Sandbox

@@ -18,13 +18,13 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API
-from driftwarden.resources.services.apigateway.stage import (
+from driftwarden.resources.services.apigateway.method_settings import (
     ALL_METHODS,
     SETTINGS,
     identify_method_setting,
     normalize_method_key,
 )
+from driftwarden.resources.services.apigateway.shared import NOT_FOUND_CODES, REST_API
 from driftwarden.resources.spec.children import ChildRead, ParentType
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import capitalize_keys

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.autoscaling.children import GROUP_CHILDREN
 from driftwarden.resources.services.autoscaling.controllers import (
@@ -23,16 +22,22 @@ from driftwarden.resources.services.autoscaling.tags import (
     read_tags,
     update_tags,
 )
+from driftwarden.resources.services.autoscaling.updates import (
+    ATTACHMENT_SUFFIXES,
+    check_not_scaled,
+    update_attachments,
+    update_metrics,
+)
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import map_items, non_empty, pick, sort_by
+from driftwarden.resources.spec.converters import map_items, non_empty, pick
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import CDKD_READER, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.warnings import (
     CARRIES_TRAFFIC,
@@ -99,71 +104,9 @@ def _convert_hooks(hooks: list[Mapping[str, Any]]) -> Any:
     return sort_by("LifecycleHookName")(map_items(fields)(hooks))
 
 
-def _check_not_scaled(update: ResourceUpdate) -> None:
-    if update.differs("DesiredCapacity") and _is_scaled(update):
-        raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
-
-
-def _is_scaled(update: ResourceUpdate) -> bool:
-    group = {"AutoScalingGroupName": update.id}
-    policies = update.call_read("DescribePolicies", group).get("ScalingPolicies")
-    return bool(
-        policies or update.call_read("DescribeScheduledActions", group).get("ScheduledUpdateGroupActions")
-    )
-
-
-_ATTACHED: Final = {
-    "LoadBalancerNames": "LoadBalancers",
-    "TargetGroupARNs": "LoadBalancerTargetGroups",
-    "TrafficSources": "TrafficSources",
-}
-"""By property, the suffix of its Attach and Detach operations."""
-
-
-def _update_attachments(update: ResourceUpdate) -> None:
-    """Attach before detaching, so that traffic is not interrupted."""
-    for verb, source, other in (
-        ("Attach", update.desired, update.live),
-        ("Detach", update.live, update.desired),
-    ):
-        for name, suffix in _ATTACHED.items():
-            items = [item for item in source.get(name) or () if item not in (other.get(name) or ())]
-            if items and update.differs(name):
-                update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, name: items})
-
-
-def _update_metrics(update: ResourceUpdate) -> None:
-    """Enable and disable metrics. An entry without `Metrics` means all metrics."""
-    desired, live = map(_flatten_metrics, update.get_values("MetricsCollection"))
-    group = {"AutoScalingGroupName": update.id}
-
-    missing = sorted(desired - live)
-    for granularity in sorted({granularity for granularity, _ in missing}):
-        request: dict[str, Any] = {**group, "Granularity": granularity}
-        metrics = [metric for period, metric in missing if period == granularity and metric != _ALL_METRICS]
-        if metrics:
-            request["Metrics"] = metrics
-        update.call("EnableMetricsCollection", request)
-
-    extra = sorted(metric for _, metric in live - desired)
-    if extra and not any(metric == _ALL_METRICS for _, metric in desired):
-        update.call("DisableMetricsCollection", {**group, "Metrics": extra})
-
-
-_ALL_METRICS: Final = "all metrics"
-
-
-def _flatten_metrics(entries: Any) -> set[tuple[str, str]]:
-    return {
-        (entry.get("Granularity", "1Minute"), metric)
-        for entry in entries or ()
-        for metric in entry.get("Metrics") or [_ALL_METRICS]
-    }
-
-
 _ID_PARAMS: Final = {"AutoScalingGroupName": "{id}"}
 _GROUP = Write(
-    "UpdateAutoScalingGroup", _ID_PARAMS, check=_check_not_scaled, finalize_request=drop_conflicting_fields
+    "UpdateAutoScalingGroup", _ID_PARAMS, check=check_not_scaled, finalize_request=drop_conflicting_fields
 )
 _DETACH_WARNING = RevertWarning(
     "instances are detached from a removed target group or load balancer",
@@ -171,10 +114,10 @@ _DETACH_WARNING = RevertWarning(
     safeguard=CARRIES_TRAFFIC,
 )
 _ATTACH = CustomWrite(
-    _update_attachments,
-    tuple(verb + suffix for suffix in _ATTACHED.values() for verb in ("Attach", "Detach")),
+    update_attachments,
+    tuple(verb + suffix for suffix in ATTACHMENT_SUFFIXES.values() for verb in ("Attach", "Detach")),
 )
-_METRICS = CustomWrite(_update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
+_METRICS = CustomWrite(update_metrics, ("EnableMetricsCollection", "DisableMetricsCollection"))
 _HOOKS = ListWrite("PutLifecycleHook", "DeleteLifecycleHook", _ID_PARAMS, key="LifecycleHookName")
 # A put replaces the notification types of one topic.
 _NOTIFICATIONS = ListWrite(
@@ -344,7 +287,7 @@ AUTO_SCALING_GROUP = ParentType(
     },
     dependencies=GROUP_DEPENDENCIES,
     writes=(_GROUP, _ATTACH, _METRICS, _HOOKS, _NOTIFICATIONS, _TAG),
-    alternatives=(tuple(_ATTACHED),),
+    alternatives=(tuple(ATTACHMENT_SUFFIXES),),
     follow_up=FollowUp(
         "running instances keep the configuration that they were launched with until they are replaced",
         lambda group, _: [

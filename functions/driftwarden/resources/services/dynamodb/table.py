@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
+from driftwarden.resources.services.dynamodb.warm_throughput import resolve_index_warm_throughput, resolve_warm_throughput
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.dynamodb import capacity, changes, settings
@@ -203,7 +204,7 @@ TABLE = ParentType(
                 "the keys and projection of an index can only be set at creation", capacity.changes_index_keys
             ),
             evidence=TERRAFORM,
-            controlled_by=capacity.resolve_index_warm_throughput,
+            controlled_by=resolve_index_warm_throughput,
         ),
         "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
             "index", "Read"
@@ -301,7 +302,7 @@ TABLE = ParentType(
             serialize=as_is,
             rewritten_reason="DynamoDB raises it as traffic grows",
             evidence=UNDOCUMENTED,
-            controlled_by=capacity.resolve_warm_throughput,
+            controlled_by=resolve_warm_throughput,
         ),
         "WarmThroughput.ReadUnitsPerSecond": _WARM_UNITS,
         "WarmThroughput.WriteUnitsPerSecond": _WARM_UNITS,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.resources.services.ec2.children import NETWORK_ACL_CHILDREN
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
+from driftwarden.resources.services.ec2.network_acl_children import NETWORK_ACL_CHILDREN
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.converters import number, tag_list
 from driftwarden.resources.spec.prop import Prop

@@ -8,12 +8,13 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.services.ec2.children import DESTINATIONS, ROUTE_TABLE_CHILDREN
 from driftwarden.resources.services.ec2.common import TAGS, build_association_finder, build_id_batch
+from driftwarden.resources.services.ec2.route_table_children import DESTINATIONS, ROUTE_TABLE_CHILDREN
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.converters import normalize_cidr, tag_list
+from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.dependencies import follows, mutually_exclusive
 from driftwarden.resources.spec.identity import DeployedResource
+from driftwarden.resources.spec.networks import normalize_cidr
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

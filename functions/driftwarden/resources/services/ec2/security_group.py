@@ -1,8 +1,4 @@
-"""Security groups, and the rules that are declared as resources of their own.
-
-A rule is identified by its protocol, ports and peer (its source or destination). `SECURITY_GROUP` reads all
-rules of a group. `SECURITY_GROUP_INGRESS` finds its one rule in the same response.
-"""
+"""Security groups. A rule is identified by its protocol, ports and peer (its source or destination)."""
 
 from __future__ import annotations
 
@@ -11,7 +7,6 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.security_group_ids import GROUP_ATTRIBUTES
 from driftwarden.resources.services.ec2.security_group_rules import (
@@ -23,20 +18,20 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     Rule,
     build_permission,
     build_rule_key,
+    drop_non_identifying,
     flatten_permissions,
     format_rule_key,
-    pick_present,
     split_by_peer,
 )
 from driftwarden.resources.services.ec2.sibling_rules import (
     build_sibling_rule_finder,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import non_empty, normalize_ip_protocol, tag_list
+from driftwarden.resources.spec.converters import non_empty, tag_list
+from driftwarden.resources.spec.networks import normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import EmptyResponseError
 from driftwarden.resources.spec.siblings import (
     list_or_empty,
 )
@@ -44,9 +39,9 @@ from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning
-from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
+from driftwarden.resources.spec.writes import CustomWrite
 
-_NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
+NOT_FOUND_CODES = ("InvalidGroup.NotFound", "InvalidSecurityGroupID.NotFound")
 
 
 def _split_declared_rules(declared: Any, captured: Any) -> Any:
@@ -125,7 +120,7 @@ def _check_egress_remains(update: ResourceUpdate) -> None:
 
 def _index_rules(rules: Iterable[Rule]) -> dict[frozenset[tuple[str, str]], Rule]:
     """Index rules by protocol, ports and peer."""
-    return {_drop_non_identifying(build_rule_key(rule)): rule for rule in rules}
+    return {drop_non_identifying(build_rule_key(rule)): rule for rule in rules}
 
 
 def _diff_rules(update: ResourceUpdate, name: str) -> tuple[list[Rule], list[Rule], list[Rule]]:
@@ -150,15 +145,6 @@ def _revokes(desired: Any, live: Any) -> bool:
     return any(key not in kept for key in _index_rules(list_or_empty(live)))
 
 
-def _finalize_description_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-    """Update the description in place. Revoking and reauthorizing the rule would interrupt traffic."""
-    rule = dict(update.live)
-    rule.pop("Description", None)
-    if not update.is_unset("Description"):
-        rule["Description"] = update.get_desired("Description")
-    return {**request, "IpPermissions": [build_permission(rule, SOURCES)]}
-
-
 def _build_port_normalizer(field: str) -> Callable[[Mapping[str, Any]], Any]:
     """Normalize the port to -1 for protocols without ports (EC2 API, IpPermission)."""
 
@@ -172,11 +158,11 @@ def _build_port_normalizer(field: str) -> Callable[[Mapping[str, Any]], Any]:
     return normalize
 
 
-_FROM_PORT: Final = Prop(
+FROM_PORT: Final = Prop(
     default=-1, normalize=_build_port_normalizer("FromPort"), evidence="IpPermission reference"
 )
-_PROTOCOL: Final = Prop(kind=ComparisonKind.PROTOCOL, evidence="IpPermission reference")
-_TO_PORT: Final = Prop(
+PROTOCOL: Final = Prop(kind=ComparisonKind.PROTOCOL, evidence="IpPermission reference")
+TO_PORT: Final = Prop(
     default=-1, normalize=_build_port_normalizer("ToPort"), evidence="IpPermission reference"
 )
 
@@ -191,7 +177,7 @@ _INGRESS_RULES = _build_rules_write("SecurityGroupIngress")
 _EGRESS_RULES = _build_rules_write("SecurityGroupEgress")
 
 
-_GROUPS: Final = build_id_batch("SecurityGroups", "GroupId", "group-id", "{id.0}")
+GROUP_BATCH: Final = build_id_batch("SecurityGroups", "GroupId", "group-id", "{id.0}")
 
 
 def _get_initial_egress(live: Mapping[str, Any]) -> list[Any]:
@@ -209,9 +195,9 @@ SECURITY_GROUP = ResourceType(
     reader_id="{attrs.GroupId}",
     attributes=GROUP_ATTRIBUTES,
     console_page="ec2/home#SecurityGroup:groupId={id}",
-    not_found_codes=_NOT_FOUND_CODES,
+    not_found_codes=NOT_FOUND_CODES,
     calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id}"]}, result_path="SecurityGroups.0"),),
-    batches=(_GROUPS,),
+    batches=(GROUP_BATCH,),
     properties={
         "GroupDescription": Prop(response_path="Description"),
         "GroupName": Prop(),
@@ -225,9 +211,9 @@ SECURITY_GROUP = ResourceType(
             initial_value=_get_initial_egress,
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "SecurityGroupEgress.*.FromPort": _FROM_PORT,
-        "SecurityGroupEgress.*.IpProtocol": _PROTOCOL,
-        "SecurityGroupEgress.*.ToPort": _TO_PORT,
+        "SecurityGroupEgress.*.FromPort": FROM_PORT,
+        "SecurityGroupEgress.*.IpProtocol": PROTOCOL,
+        "SecurityGroupEgress.*.ToPort": TO_PORT,
         "SecurityGroupIngress": Prop(
             read=_read_ingress,
             never_defaulted=True,
@@ -238,9 +224,9 @@ SECURITY_GROUP = ResourceType(
             element_key=format_rule_key,
             evidence=RECORDED,
         ),
-        "SecurityGroupIngress.*.FromPort": _FROM_PORT,
-        "SecurityGroupIngress.*.IpProtocol": _PROTOCOL,
-        "SecurityGroupIngress.*.ToPort": _TO_PORT,
+        "SecurityGroupIngress.*.FromPort": FROM_PORT,
+        "SecurityGroupIngress.*.IpProtocol": PROTOCOL,
+        "SecurityGroupIngress.*.ToPort": TO_PORT,
         "Tags": Prop(lambda tags: non_empty()(tag_list(tags)), write=TAGS),
         "VpcId": Prop(),
     },
@@ -250,116 +236,4 @@ SECURITY_GROUP = ResourceType(
         not_resent=("SecurityGroupIngress.*.SourceSecurityGroupName",),
         evidence="UserIdGroupPair reference: outside a default VPC, a group is named by its id",
     ),
-)
-
-_NON_IDENTIFYING_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
-"""Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
-
-
-def _find_ingress_rule(response: Any, context: ResourceRead) -> Any:
-    """Find the rule that matches the physical id `group|protocol|from|to` and the declared source."""
-    groups = response.get("SecurityGroups")
-    if groups is None:
-        raise EmptyResponseError("ec2:DescribeSecurityGroups", "SecurityGroups")
-
-    names = ("IpProtocol", "FromPort", "ToPort")
-    key = build_rule_key(dict(zip(names, context.id_parts[1:], strict=True)))
-    permissions = []
-    for group in groups:
-        for permission in group.get("IpPermissions") or ():
-            if build_rule_key(pick_present(permission, *names)) == key:
-                permissions.append(permission)
-
-    rule = _select_rule(list(flatten_permissions(permissions, SOURCES)), context)
-    if rule is ABSENT:
-        return rule
-    # `OfGroup` is not an EC2 field. It passes the name to `_read_group_name`.
-    return rule | {"OfGroup": groups[0].get("GroupName")}
-
-
-def _read_group_name(context: ResourceRead) -> Any:
-    """Read GroupName, which a template may set to the group id."""
-    declared = context.get("props.GroupName")
-    if declared == context.id_parts[0]:
-        return declared
-    return context.get("main.OfGroup")
-
-
-def _select_rule(rules: list[Rule], context: ResourceRead) -> Any:
-    """Select this resource's rule among those with its protocol and ports, or return ABSENT.
-
-    The source to look for comes from the template, or else from what cdkd read after the deploy (`observed`).
-    If there are several sources, their rules are merged into one. If there is none, the first rule is used.
-    """
-    for recorded in (context.properties, context.record.observed or {}):
-        if any(recorded.get(name) for name in _SOURCE_NAMES - _NON_IDENTIFYING_FIELDS):
-            merged: Rule = {}
-            for part in split_by_peer(recorded):
-                rule = _match_recorded_rule(rules, part)
-                if rule is not ABSENT:
-                    merged |= rule
-            return merged or ABSENT
-    return next(iter(rules), ABSENT)
-
-
-def _match_recorded_rule(rules: list[Rule], recorded: Mapping[str, Any]) -> Any:
-    """Find the rule with the recorded source, preferring an exact match."""
-    declared = build_rule_key({name: value for name, value in recorded.items() if name in _INGRESS})
-    for rule in rules:
-        if build_rule_key(rule) == declared:
-            return rule
-
-    source = _drop_non_identifying(declared)
-    for rule in rules:
-        if _drop_non_identifying(build_rule_key(rule)) == source:
-            return rule
-    return ABSENT
-
-
-def _drop_non_identifying(identity: frozenset[tuple[str, str]]) -> frozenset[tuple[str, str]]:
-    return frozenset((name, value) for name, value in identity if name not in _NON_IDENTIFYING_FIELDS)
-
-
-_SOURCE_NAMES: Final = frozenset(property_name for _, fields in SOURCES for property_name in fields.values())
-_INGRESS: Final = ("IpProtocol", "FromPort", "ToPort", "Description", *sorted(_SOURCE_NAMES))
-
-_UPDATE_DESCRIPTION = Write(
-    "UpdateSecurityGroupRuleDescriptionsIngress",
-    {"GroupId": "{id.0}"},
-    body=RequestBody.CUSTOM,
-    finalize_request=_finalize_description_request,
-)
-
-SECURITY_GROUP_INGRESS = ResourceType(
-    name="AWS::EC2::SecurityGroupIngress",
-    reader_id="{props.GroupId}|{props.IpProtocol}|{props.FromPort=-1}|{props.ToPort=-1}",
-    located_by=tuple(sorted(_SOURCE_NAMES - _NON_IDENTIFYING_FIELDS)),
-    cloud_control_if=("GroupName",),
-    console_page="ec2/home#SecurityGroup:groupId={props.GroupId}",
-    id_part_count=4,
-    not_found_codes=_NOT_FOUND_CODES,
-    calls=(Call("DescribeSecurityGroups", {"GroupIds": ["{id.0}"]}, result_path=_find_ingress_rule),),
-    batches=(_GROUPS,),
-    properties={
-        "CidrIp": Prop(),
-        "CidrIpv6": Prop(),
-        "Description": Prop(write=_UPDATE_DESCRIPTION),
-        "FromPort": _FROM_PORT,
-        "GroupId": Prop(response_path="id.0"),
-        "GroupName": Prop(read=_read_group_name),
-        "IpProtocol": _PROTOCOL,
-        "SourcePrefixListId": Prop(),
-        "SourceSecurityGroupId": Prop(),
-        "SourceSecurityGroupName": Prop(
-            unreadable_reason="EC2 returns the id of the source group, not its name",
-            evidence="UserIdGroupPair reference",
-        ),
-        "SourceSecurityGroupOwnerId": Prop(),
-        "ToPort": _TO_PORT,
-    },
-)
-
-SECURITY_GROUP_EGRESS = ResourceType(
-    name="AWS::EC2::SecurityGroupEgress",
-    properties={"FromPort": _FROM_PORT, "IpProtocol": _PROTOCOL, "ToPort": _TO_PORT},
 )

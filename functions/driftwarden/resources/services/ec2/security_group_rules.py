@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.resources.spec.converters import normalize_cidr, normalize_ip_protocol
+from driftwarden.resources.spec.networks import normalize_cidr
+from driftwarden.resources.spec.networks import normalize_ip_protocol
 
 WITH_PORTS: Final = frozenset({"tcp", "udp", "icmp", "icmpv6"})
 _CIDRS: Final = frozenset({"CidrIp", "CidrIpv6"})
@@ -115,3 +116,24 @@ def build_permission(rule: Mapping[str, Any], peers: Sources) -> dict[str, Any]:
         if source:
             result[list_field] = [source | pick_present(rule, "Description")]
     return result
+
+
+NON_IDENTIFYING_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
+"""Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
+
+
+
+
+
+
+
+
+
+
+def drop_non_identifying(identity: frozenset[tuple[str, str]]) -> frozenset[tuple[str, str]]:
+    return frozenset((name, value) for name, value in identity if name not in NON_IDENTIFYING_FIELDS)
+
+
+
+
+

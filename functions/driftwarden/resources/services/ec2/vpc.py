@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.ec2.children import VPC_CHILDREN
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
+from driftwarden.resources.services.ec2.vpc_children import VPC_CHILDREN
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_attached

@@ -8,13 +8,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
-from driftwarden.resources.services.emr.instances import (
-    CAPACITIES,
-    convert_configuration,
-    read_instances,
-    resize,
-    uses_fleets,
-)
+from driftwarden.resources.services.emr.instances import convert_configuration, read_instances, uses_fleets
+from driftwarden.resources.services.emr.resizing import CAPACITIES, resize
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     drop_empty_result,

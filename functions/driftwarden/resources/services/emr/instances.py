@@ -1,4 +1,4 @@
-"""Read and resize the instance groups and fleets of an EMR cluster.
+"""Read the instance groups and fleets of an EMR cluster.
 
 `kind` is "InstanceGroup" or "InstanceFleet", from which field names such as `CoreInstanceGroup` are built. An
 entry is one group or fleet as EMR lists it, and `declared` is its counterpart in the template. Uncaptured
@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
@@ -18,7 +17,7 @@ from driftwarden.resources.spec.converters import (
     non_empty,
     pick,
 )
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.writes import as_is
 
 _PLACEMENT: Final = pick(
@@ -174,57 +173,3 @@ def read_instances(context: ResourceRead) -> dict[str, Any]:
         "KeepJobFlowAliveWhenNoSteps": not context.get("main.AutoTerminate", False),
         "Placement": pick(AvailabilityZone="Ec2AvailabilityZone")(attributes),
     }
-
-
-CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
-
-
-def resize(update: ResourceUpdate) -> None:
-    """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
-    groups = _find_changed_sizes(
-        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
-    )
-    fleets = _find_changed_sizes(
-        update, "InstanceFleet", update.get("fleets", []), **{name: name for name in CAPACITIES}
-    )
-    if not groups and not fleets:
-        return
-
-    cluster = update.fill({"ClusterId": "{id}"})
-    managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
-    if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
-        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
-    if groups:
-        update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
-
-    for fleet in fleets:
-        update.call("ModifyInstanceFleet", {**cluster, "InstanceFleet": fleet})
-
-
-def _find_changed_sizes(
-    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
-) -> list[dict[str, Any]]:
-    """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name.
-
-    `fields` maps each size property to its field in an entry. The master is never resized.
-    """
-    desired = update.desired["Instances"]
-    tasks_by_name = {item.get("Name"): item for item in desired.get(f"Task{kind}s", ())}
-
-    changed = []
-    for entry in entries:
-        role = entry[f"{kind}Type"]
-        if role == "TASK":
-            baseline = tasks_by_name.get(entry.get("Name"), {})
-        elif role == "CORE":
-            baseline = desired.get(f"Core{kind}", {})
-        else:
-            continue
-
-        size = {}
-        for name, response_field in fields.items():
-            if name in baseline and baseline[name] != entry.get(response_field, 0):
-                size[name] = baseline[name]
-        if size:
-            changed.append({f"{kind}Id": entry["Id"], **size})
-    return changed

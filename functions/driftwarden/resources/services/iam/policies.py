@@ -1,4 +1,4 @@
-"""IAM inline and managed policies.
+"""IAM inline policies.
 
 A principal is a role, group or user, and `kind` says which. An `AWS::IAM::Policy` puts a separate copy of its
 document on each principal, so each copy can drift by itself.
@@ -10,12 +10,9 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
-from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.iam.common import INLINE_POLICY, NOT_FOUND, build_list_call
-from driftwarden.resources.services.iam.siblings import build_attachment_finder
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.services.iam.common import INLINE_POLICY, NOT_FOUND
+from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.policy_targets import format_target, is_skipped_target, record_copies
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -25,10 +22,8 @@ from driftwarden.resources.spec.responses import (
     NotAddressableError,
     ResourceDeletedError,
 )
-from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
-from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Recreation, TagWrite, Write
+from driftwarden.resources.spec.writes import CustomWrite, Recreation, Write
 
 _KINDS: Final = ("Role", "Group", "User")
 
@@ -129,96 +124,3 @@ def _build_principal_policy_type(kind: str) -> ResourceType:
 GROUP_POLICY = _build_principal_policy_type("Group")
 ROLE_POLICY = _build_principal_policy_type("Role")
 USER_POLICY = _build_principal_policy_type("User")
-
-_MAX_VERSIONS: Final = 5
-"""Maximum number of versions of a managed policy (IAM quotas)."""
-
-
-def _set_document(update: ResourceUpdate) -> None:
-    """Create a new default version. At the quota, delete the oldest inactive version first."""
-    versions = update.call_read("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
-    if len(versions) >= _MAX_VERSIONS:
-        inactive = [version for version in versions if not version["IsDefaultVersion"]]
-        oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
-        update.warnings.append(f"PolicyDocument: version {oldest['VersionId']} is deleted to make room")
-        update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
-
-    document = json_document.write(update.desired["PolicyDocument"])
-    update.call(
-        "CreatePolicyVersion", {"PolicyArn": update.id, "PolicyDocument": document, "SetAsDefault": True}
-    )
-
-
-def _build_attach_write(kind: str) -> ListWrite:
-    """Build an attach-only write, since principals outside the stack may use the policy too."""
-    return ListWrite(f"Attach{kind}Policy", remove="", params={"PolicyArn": "{id}"}, add_path=f"{kind}Name")
-
-
-_ATTACHED_ELSEWHERE: Final = RevertWarning(
-    "it is attached to principals that the template does not name, which would lose permissions",
-    removes_elements,
-)
-
-_DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)
-_ROLES = _build_attach_write("Role")
-_GROUPS = _build_attach_write("Group")
-_USERS = _build_attach_write("User")
-_TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
-
-
-def _build_principals_prop(kind: str, write: AnyWrite, *, evidence: str) -> Prop:
-    """Build the property that lists the groups, roles or users that a managed policy is attached to."""
-    return Prop(
-        pluck(f"{kind}Name"),
-        response_path=f"entities.Policy{kind}s",
-        kind=ComparisonKind.AT_LEAST,
-        write=write,
-        refuse=_ATTACHED_ELSEWHERE,
-        owned_by=build_attachment_finder(kind),
-        detachable=True,
-        element_key=get_element_name,
-        evidence=evidence,
-        never_defaulted=True,
-    )
-
-
-MANAGED_POLICY = ResourceType(
-    name="AWS::IAM::ManagedPolicy",
-    not_found_codes=NOT_FOUND,
-    calls=(
-        Call("GetPolicy", {"PolicyArn": "{id}"}, result_path="Policy"),
-        Call(
-            "GetPolicyVersion",
-            {"PolicyArn": "{id}", "VersionId": "{main.DefaultVersionId}"},
-            result_path="PolicyVersion.Document",
-            result_key="document",
-            not_configured_codes=NOT_FOUND,
-        ),
-        Call(
-            "ListEntitiesForPolicy",
-            {"PolicyArn": "{id}"},
-            result_path=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
-            result_key="entities",
-            paginate=True,
-            not_configured_codes=NOT_FOUND,
-        ),
-        build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
-    ),
-    update_read_calls=(Call("ListPolicyVersions"),),
-    properties={
-        "Description": Prop(empty=""),
-        "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),
-        "ManagedPolicyName": Prop(response_path="PolicyName"),
-        "Path": Prop(default="/", evidence="CreatePolicy reference"),
-        "PolicyDocument": Prop(
-            non_empty(),
-            response_path="document",
-            write=_DOCUMENT,
-            warn="the permissions of all attached principals change",
-        ),
-        "Roles": _build_principals_prop("Role", _ROLES, evidence=RECORDED),
-        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
-        "Users": _build_principals_prop("User", _USERS, evidence="ListEntitiesForPolicy reference"),
-    },
-    writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),
-)

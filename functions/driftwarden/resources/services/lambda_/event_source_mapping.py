@@ -7,14 +7,12 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import (
-    chain,
-    convert_fields,
-    rename_fields,
-    sort_by,
-    tag_list,
-    tag_map,
-)
+from driftwarden.resources.spec.converters import chain
+from driftwarden.resources.spec.converters import convert_fields
+from driftwarden.resources.spec.converters import rename_fields
+from driftwarden.resources.spec.sorting import sort_by
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,

@@ -6,8 +6,14 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.s3 import (
+    bucket_warnings,
+    custom_notifications,
+    metadata,
+    notifications,
+    rules,
+)
 from driftwarden.resources.services.s3 import bucket_writes as writes
-from driftwarden.resources.services.s3 import metadata, notifications, rules
 from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.spec.batch import BatchRead
@@ -71,7 +77,7 @@ def _build_by_id_prop(convert: ConvertFunction, response_path: str, *, evidence:
 
 def _build_notifications_prop(name: str) -> Prop:
     return Prop(
-        owned_by=notifications.build_custom_notification_finder(name),
+        owned_by=custom_notifications.build_custom_notification_finder(name),
         detachable=True,
         kind=ComparisonKind.SET,
         evidence="FilterRule reference: filters cannot overlap",
@@ -174,7 +180,9 @@ BUCKET = ParentType(
             empty={"Rules": []},
             never_defaulted=True,
             write=writes.LIFECYCLE,
-            warn=RevertWarning("the restored lifecycle rules delete objects", writes.adds_expiration),
+            warn=RevertWarning(
+                "the restored lifecycle rules delete objects", bucket_warnings.adds_expiration
+            ),
             evidence=RECORDED,
         ),
         "LifecycleConfiguration.Rules": Prop(
@@ -217,14 +225,14 @@ BUCKET = ParentType(
             write=writes.NOTIFICATIONS,
             warn=RevertWarning(
                 "a removed notification is no longer sent",
-                writes.removes_notifications,
+                bucket_warnings.removes_notifications,
                 safeguard=CARRIES_TRAFFIC,
             ),
-            controlled_by=notifications.resolve_custom_notifications,
+            controlled_by=custom_notifications.resolve_custom_notifications,
             evidence="the CDK's notifications handler",
         ),
         "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(
-            owned_by=notifications.find_custom_event_bridge_flag
+            owned_by=custom_notifications.find_custom_event_bridge_flag
         ),
         "NotificationConfiguration.LambdaConfigurations": _build_notifications_prop("LambdaConfigurations"),
         "NotificationConfiguration.QueueConfigurations": _build_notifications_prop("QueueConfigurations"),
@@ -235,7 +243,7 @@ BUCKET = ParentType(
             empty={},
             write=writes.OBJECT_LOCK,
             unset=ABSENT,
-            refuse=RevertWarning("Object Lock cannot be disabled", writes.disables_object_lock),
+            refuse=RevertWarning("Object Lock cannot be disabled", bucket_warnings.disables_object_lock),
             warn="the default retention of new objects changes",
         ),
         "ObjectLockConfiguration.Rule.DefaultRetention.DefaultEventHold": Prop(if_declared=True),
@@ -245,7 +253,7 @@ BUCKET = ParentType(
             response_path="ownership",
             empty={"Rules": []},
             initial_value={"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
-            warn=RevertWarning("ACLs are enabled and can grant access", writes.allows_acls),
+            warn=RevertWarning("ACLs are enabled and can grant access", bucket_warnings.allows_acls),
             evidence=RECORDED,
         ),
         "OwnershipControls.Rules": Prop(write=writes.OWNERSHIP, remove=writes.DELETE_OWNERSHIP),
@@ -259,10 +267,11 @@ BUCKET = ParentType(
             refuse=RevertWarning(
                 "the expected values have no Block Public Access settings, and removing the live ones could "
                 "make the bucket public",
-                writes.removes_public_access_block,
+                bucket_warnings.removes_public_access_block,
             ),
             warn=RevertWarning(
-                "public access that is currently blocked becomes possible", writes.weakens_public_access_block
+                "public access that is currently blocked becomes possible",
+                bucket_warnings.weakens_public_access_block,
             ),
             evidence=RECORDED,
         ),

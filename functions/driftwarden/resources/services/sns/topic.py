@@ -1,75 +1,35 @@
-"""Amazon SNS topics and topic policies."""
+"""Amazon SNS topics."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.sns.children import (
     CHATBOT_ENDPOINT,
     TOPIC_CHILDREN,
 )
+from driftwarden.resources.services.sns.delivery_logging import (
+    read_delivery_status_logging,
+    set_delivery_logging,
+)
 from driftwarden.resources.spec.children import (
     ParentType,
 )
-from driftwarden.resources.spec.converters import (
-    flag,
-    json_document,
-    non_empty,
-    number,
-    pick,
-    sort_by,
-    tag_list,
-)
+from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
 from driftwarden.resources.spec.identity import id_after
-from driftwarden.resources.spec.policy_targets import (
-    EMPTY_POLICY,
-    format_target,
-    is_skipped_target,
-    record_copies,
-)
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
-from driftwarden.resources.spec.writes import CustomWrite, Recreation, RequestBody, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write, as_is
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
-
-_LOGGED_PROTOCOLS: Final = ("Application", "Firehose", "HTTP", "Lambda", "SQS")
-_LOGGING_ATTRIBUTES: Final = ("SuccessFeedbackRoleArn", "SuccessFeedbackSampleRate", "FailureFeedbackRoleArn")
-
-
-def _read_delivery_status_logging(context: ResourceRead) -> list[dict[str, str]]:
-    """Group flat attributes such as `SQSSuccessFeedbackRoleArn` into one entry per protocol."""
-    spellings = _get_template_spellings(context)
-    entries = []
-    for protocol in _LOGGED_PROTOCOLS:
-        settings = {
-            attribute: context.get(f"main.{protocol}{attribute}") for attribute in _LOGGING_ATTRIBUTES
-        }
-        kept = {name: value for name, value in settings.items() if value is not ABSENT}
-        if kept:
-            entries.append({"Protocol": spellings.get(protocol.lower(), protocol), **kept})
-    return entries
-
-
-def _get_template_spellings(context: ResourceRead) -> dict[str, str]:
-    """Map each protocol to its template spelling: any case, and `http/s` or `https` for HTTP."""
-    spellings: dict[str, str] = {}
-    for entry in context.get("props.DeliveryStatusLogging", []):
-        protocol = entry.get("Protocol", "")
-        folded = protocol.lower()
-        if folded in {"http/s", "https"}:
-            folded = "http"
-        spellings.setdefault(folded, protocol)
-    return spellings
 
 
 def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
@@ -81,81 +41,13 @@ def _convert_subscriptions(subscriptions: list[dict[str, Any]]) -> list[Any]:
     return list(sort_by("Protocol", "Endpoint")(pairs))
 
 
-def _set_delivery_logging(update: ResourceUpdate) -> None:
-    """Set the changed logging attributes. SNS rejects an empty sample rate, so 0 clears it."""
-    desired, live = map(_index_by_protocol, update.get_values("DeliveryStatusLogging"))
-    for protocol in sorted({*live, *desired}):
-        for attribute in _LOGGING_ATTRIBUTES:
-            unset_value = ""
-            if attribute.endswith("Rate"):
-                unset_value = "0"
-            old = live.get(protocol, {}).get(attribute, unset_value)
-            new = desired.get(protocol, {}).get(attribute, unset_value)
-            if old != new:
-                update.call(
-                    "SetTopicAttributes",
-                    {"TopicArn": update.id, "AttributeName": f"{protocol}{attribute}", "AttributeValue": new},
-                )
-
-
-def _index_by_protocol(entries: list[dict[str, str]] | None) -> dict[str, dict[str, str]]:
-    names = {protocol.lower(): protocol for protocol in _LOGGED_PROTOCOLS}
-    names |= {"http/s": "HTTP", "https": "HTTP"}
-
-    by_protocol = {}
-    for entry in entries or []:
-        settings = dict(entry)
-        spelling = settings.pop("Protocol")
-        by_protocol[names.get(spelling.lower(), spelling)] = settings
-    return by_protocol
-
-
-def _read_policy(context: ResourceRead) -> dict[str, Any]:
-    """Read the policy of each topic in the comma-separated physical id.
-
-    Deleted topics are left out. Each topic has its own copy of the document, and `record_copies` keeps them
-    all for the comparison.
-    """
-    policies = {}
-    topics = context.id.split(",")
-    for topic in topics:
-        response = context.call("GetTopicAttributes", {"TopicArn": topic}, not_configured_codes=NOT_FOUND)
-        if response is not ABSENT:
-            policies[topic] = response.get("Attributes", {}).get("Policy")
-    if not policies:
-        raise ResourceDeletedError
-    if not any(policies.values()):
-        return {"Topics": list(policies)}
-
-    copies = {
-        format_target("topic", topic): json_document(policy or EMPTY_POLICY)
-        for topic, policy in policies.items()
-    }
-    return {"PolicyDocument": record_copies(context, copies, len(topics)), "Topics": list(policies)}
-
-
-def _set_policy(update: ResourceUpdate) -> None:
-    """Write the document to each topic of a TopicPolicy, or to the one topic of a TopicInlinePolicy."""
-    for topic in update.live.get("Topics") or [update.desired["TopicArn"]]:
-        if is_skipped_target(update, "topic", topic):
-            continue
-        update.call(
-            "SetTopicAttributes",
-            {
-                "TopicArn": topic,
-                "AttributeName": "Policy",
-                "AttributeValue": json_document.write(update.desired["PolicyDocument"]),
-            },
-        )
-
-
 _TOPIC_ATTRIBUTES = Write(
     "SetTopicAttributes",
     {"TopicArn": "{id}", "AttributeName": "{member}", "AttributeValue": "{value}"},
     body=RequestBody.ONE_PROPERTY_PER_REQUEST,
 )
 _DATA_PROTECTION_POLICY = Write("PutDataProtectionPolicy", {"ResourceArn": "{id}"})
-_DELIVERY_LOGGING = CustomWrite(_set_delivery_logging, ("SetTopicAttributes",))
+_DELIVERY_LOGGING = CustomWrite(set_delivery_logging, ("SetTopicAttributes",))
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{id}"})
 
 
@@ -205,7 +97,7 @@ TOPIC = ParentType(
             warn="masking and blocking of sensitive data changes",
             evidence="PutDataProtectionPolicy reference",
         ),
-        "DeliveryStatusLogging": Prop(read=_read_delivery_status_logging, write=_DELIVERY_LOGGING),
+        "DeliveryStatusLogging": Prop(read=read_delivery_status_logging, write=_DELIVERY_LOGGING),
         "DisplayName": Prop(empty="", never_defaulted=True, write=_TOPIC_ATTRIBUTES, evidence=RECORDED),
         "FifoThroughputScope": Prop(
             read=read_only_if("FifoTopic", "true", "FifoThroughputScope", ""),
@@ -236,24 +128,4 @@ TOPIC = ParentType(
         "TopicName": Prop(read=lambda context: context.id.rsplit(":", 1)[-1]),
         "TracingConfig": Prop(empty="", write=_TOPIC_ATTRIBUTES, unset="PassThrough"),
     },
-)
-
-_POLICY = CustomWrite(_set_policy, ("SetTopicAttributes",), can_unset=False)
-
-TOPIC_POLICY = ResourceType(
-    name="AWS::SNS::TopicPolicy",
-    reader_id="{props.Topics}",
-    not_found_codes=NOT_FOUND,
-    extra_read_calls=(Call("GetTopicAttributes"),),
-    custom_reader=_read_policy,
-    properties={
-        "PolicyDocument": Prop(write=_POLICY),
-        "Topics": Prop(
-            refuse="set the policy of each topic by hand",
-        ),
-    },
-)
-
-TOPIC_INLINE_POLICY = ResourceType(
-    name="AWS::SNS::TopicInlinePolicy", service="sns", recreation=Recreation((_POLICY,))
 )

@@ -1,14 +1,12 @@
-"""Child resources of VPCs, route tables and network ACLs."""
+"""The subnets, gateways, connections and endpoints that can be added to a VPC outside a stack."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import replace
-from functools import partial
-from ipaddress import IPv4Network
 from typing import Any, Final
 
-from driftwarden.core.model import Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
@@ -17,23 +15,16 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
-from driftwarden.resources.spec.converters import normalize_cidr
-from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.writes import Write
 
-_ANYWHERE: Final = ("0.0.0.0/0", "::/0")
-DESTINATIONS: Final = ("DestinationCidrBlock", "DestinationIpv6CidrBlock", "DestinationPrefixListId")
 _VPC_ARN: Final = build_arn_template("ec2", "vpc/{id}")
 _ENDED_STATES: Final = frozenset(
     {"deleted", "deleting", "detached", "detaching", "expired", "failed", "rejected"}
 )
 """EC2 keeps describing resources in these states for a while."""
-_MAX_RULE_NUMBER: Final = 32766
-"""Higher numbers are reserved for the default deny entries (CreateNetworkAclEntry reference)."""
 
 
 def _describe(kind: str, filter_name: str, parameter: str = "Filters") -> Call:
@@ -196,158 +187,6 @@ VPC_CHILDREN = (
             Write("DeleteVpcEndpoints", {"VpcEndpointIds": ["{child.VpcEndpointId}"]}),
             resources=(build_arn_template("ec2", "vpc-endpoint/{child.VpcEndpointId}"),),
             warning="traffic through the endpoint stops",
-        ),
-    ),
-)
-
-
-def _get_destination(route: Child) -> str:
-    for name in DESTINATIONS:
-        if route.get(name):
-            return normalize_cidr(str(route[name]))
-    return ""
-
-
-def _is_implicit_route(route: Child, _: ChildRead) -> bool:
-    """Recognize local and propagated routes, and those of gateway endpoints and VPC Lattice."""
-    if route.get("Origin") in ("CreateRouteTable", "EnableVgwRoutePropagation", "Advertisement"):
-        return True
-    gateway: str = route.get("GatewayId", "")
-    if gateway in ("local", "VpcLattice"):
-        return True
-    return gateway.startswith("vpce-") and "DestinationPrefixListId" in route
-
-
-def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> bool:
-    """Match a route that FSx keeps from an endpoint of a Multi-AZ file system to its active server."""
-    declared = get_path(file_system.properties, f"{block}.EndpointIpAddressRange")
-    try:
-        destination = IPv4Network(route.get("DestinationCidrBlock"))
-        if isinstance(declared, str):
-            is_endpoint = destination.subnet_of(IPv4Network(declared))
-        else:
-            # Without a declared range, FSx chooses a private one.
-            is_endpoint = destination.is_private
-    except ValueError:
-        return False
-
-    is_service_interface = "NetworkInterfaceId" in route and "InstanceId" not in route
-    return is_endpoint and destination.num_addresses == 1 and is_service_interface
-
-
-def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
-    route = read.get("child")
-    return {"RouteTableId": read.id} | {name: route[name] for name in DESTINATIONS if route.get(name)}
-
-
-def _is_internet_route(route: Child) -> bool:
-    return _get_destination(route) in _ANYWHERE and route.get("GatewayId", "").startswith("igw-")
-
-
-ROUTE_TABLE_CHILDREN = (
-    ChildCollection(
-        name="Routes",
-        calls=(
-            Call(
-                "DescribeRouteTables",
-                {"RouteTableIds": ["{id}"]},
-                result_path="RouteTables.0.Routes",
-                cached_path="main.Routes",
-            ),
-        ),
-        identity=_get_destination,
-        omit=("State",),
-        declared_by=(
-            DeclaredBy(
-                "AWS::EC2::Route",
-                parent="RouteTableId",
-                keys=lambda record: [
-                    _get_destination(record.properties),
-                    normalize_cidr(record.physical_id.rpartition("|")[2]),
-                ],
-                values=pair_fields(
-                    "GatewayId",
-                    "NatGatewayId",
-                    "NetworkInterfaceId",
-                    "TransitGatewayId",
-                    "VpcPeeringConnectionId",
-                ),
-            ),
-            *(
-                DeclaredBy(
-                    "AWS::FSx::FileSystem",
-                    parent=f"{block}.RouteTableIds",
-                    creates=partial(_is_floating_route, block),
-                    is_side_effect=True,
-                )
-                for block in ("OntapConfiguration", "OpenZFSConfiguration")
-            ),
-        ),
-        is_implicit=_is_implicit_route,
-        created_by="CreateRoute",
-        effect="An added route redirects traffic",
-        is_public=_is_internet_route,
-        removal=Removal(
-            Write("DeleteRoute", _build_delete_route_request),
-            resources=(build_arn_template("ec2", "route-table/{id}"),),
-            warning="traffic to the destination takes another route or is dropped",
-        ),
-    ),
-)
-
-
-def _pair_entry_values(properties: Properties, entry: Child) -> Iterator[tuple[Any, Any]]:
-    fields = ["Protocol", "RuleAction"]
-    if "PortRange" in entry:
-        fields += ["PortRange.From", "PortRange.To"]
-    yield from pair_fields(*fields)(properties, entry)
-    for name in properties.keys() & {"CidrBlock", "Ipv6CidrBlock"}:
-        yield normalize_cidr(str(properties[name])), entry.get(name)
-
-
-def _identify_entry(entry: Child) -> str:
-    if str(entry.get("Egress")).lower() == "true":
-        return f"egress:{entry.get('RuleNumber')}"
-    return f"ingress:{entry.get('RuleNumber')}"
-
-
-def _allows_public_ingress(entry: Child) -> bool:
-    source = entry.get("CidrBlock") or entry.get("Ipv6CidrBlock")
-    return entry.get("RuleAction") == "allow" and not entry.get("Egress") and source in _ANYWHERE
-
-
-NETWORK_ACL_CHILDREN = (
-    ChildCollection(
-        name="Entries",
-        calls=(
-            Call(
-                "DescribeNetworkAcls",
-                {"NetworkAclIds": ["{id}"]},
-                result_path="NetworkAcls.0.Entries",
-                cached_path="main.Entries",
-            ),
-        ),
-        identity=_identify_entry,
-        declared_by=(
-            DeclaredBy(
-                "AWS::EC2::NetworkAclEntry",
-                parent="NetworkAclId",
-                keys=lambda record: [_identify_entry(record.properties)],
-                values=_pair_entry_values,
-            ),
-        ),
-        is_implicit=lambda entry, _: entry["RuleNumber"] > _MAX_RULE_NUMBER,
-        created_by="CreateNetworkAclEntry",
-        effect="An added entry changes which traffic is allowed",
-        is_public=_allows_public_ingress,
-        removal=Removal(
-            Write(
-                "DeleteNetworkAclEntry",
-                {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
-            ),
-            resources=(build_arn_template("ec2", "network-acl/{id}"),),
-            warning="the traffic that the entry allows or denies is evaluated by later entries",
-            allows_bulk_revert=True,
         ),
     ),
 )

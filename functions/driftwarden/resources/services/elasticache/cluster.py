@@ -1,32 +1,24 @@
-"""Amazon ElastiCache."""
+"""Cache clusters, their parameter and subnet groups, and serverless caches."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.rds.modify import check_no_pending_changes
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.controllers import (
-    ControlledValue,
-    accept_if,
-    is_automatic_upgrade,
-)
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.iam_actions import (
     LOG_DELIVERY,
 )
-from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty, refers_to
+from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import (
-    BUG_REPORT,
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
@@ -34,6 +26,7 @@ from driftwarden.resources.spec.sources import (
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.versions import is_automatic_upgrade
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases, downgrades
 from driftwarden.resources.spec.writes import TagWrite, Write, as_is
 
@@ -87,17 +80,17 @@ def _list_reboots(record: ResourceState, stack: SiblingLookup) -> list[tuple[str
 
 
 # Source: RebootCacheCluster reference.
-_REBOOT = FollowUp(
+REBOOT = FollowUp(
     "parameters of the type requires-reboot keep their old values until a reboot, which empties the cache",
     _list_reboots,
     needed_for=("CacheParameterGroupName", "Properties"),
 )
-PARAMETER_GROUP = ResourceType(name="AWS::ElastiCache::ParameterGroup", follow_up=_REBOOT)
+PARAMETER_GROUP = ResourceType(name="AWS::ElastiCache::ParameterGroup", follow_up=REBOOT)
 
 CACHE_CLUSTER = ResourceType(
     name="AWS::ElastiCache::CacheCluster",
     deploy_inputs=("AZMode", "SnapshotArns", "SnapshotName"),
-    follow_up=_REBOOT,
+    follow_up=REBOOT,
     restore="elasticache:CreateCacheCluster, if a snapshot exists",
     not_found_codes=_CLUSTER_NOT_FOUND,
     calls=(
@@ -209,120 +202,6 @@ SUBNET_GROUP = ResourceType(
         ),
         "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
     },
-)
-
-
-def normalize_access_string(properties: Mapping[str, Any]) -> str:
-    """Return a user's `AccessString` as the service stores it.
-
-    Users start with no commands, so `on ~app:* +@read` becomes `on ~app:* -@all +@read` (ElastiCache User
-    Guide, "Access strings").
-    """
-    words = str(properties.get("AccessString", "")).split()
-    if "allcommands" in words or "nocommands" in words:
-        return " ".join(words)
-
-    command_rules = [word for word in words if word.startswith(("+", "-"))]
-    if not command_rules:
-        words.append("-@all")
-    elif command_rules[0] not in ("-@all", "+@all"):
-        words.insert(words.index(command_rules[0]), "-@all")
-    return " ".join(words)
-
-
-USER = ResourceType(
-    name="AWS::ElastiCache::User",
-    properties={"AccessString": Prop(normalize=normalize_access_string, evidence=RECORDED)},
-    update_handler=UpdateHandler(
-        not_resent=("AuthenticationMode", "NoPasswordRequired"),
-        evidence="ModifyUser reference: they set how the user authenticates; inferred for the handler",
-    ),
-)
-
-_is_group: Final = match_resource_id("replication-group", "ReplicationGroupId")
-
-
-def _is_failover_node(value: ControlledValue) -> bool:
-    """Match a node of the group, any of which automatic failover can promote."""
-    is_member = re.fullmatch(rf"{re.escape(value.record.physical_id)}(-\d+)+", str(value.actual)) is not None
-    return is_member and value.is_enabled("AutomaticFailoverEnabled")
-
-
-def _get_initial_failover(live: Properties) -> Any:
-    """Cluster mode and global datastores enable failover, and Valkey does so by default."""
-    is_implied = live.get("ClusterMode") == "enabled" or live.get("Engine") == "valkey"
-    if is_implied or live.get("GlobalReplicationGroupId"):
-        return UNKNOWN
-    return False
-
-
-def _is_global_failover_setting(value: ControlledValue) -> bool:
-    """Match failover that a declared global datastore enables on its members."""
-    was_enabled = value.expected is False and value.actual is True
-    if value.declared is not ABSENT or not was_enabled:
-        return False
-
-    for datastore in value.all_stacks.find_by_type("AWS::ElastiCache::GlobalReplicationGroup"):
-        for member in list_or_empty(datastore.properties.get("Members")):
-            if refers_to(get_path(member, "ReplicationGroupId"), value.record):
-                return True
-    return False
-
-
-def _is_derived_node_count(value: ControlledValue) -> bool:
-    """Match the undeclared total of shards and replicas, which are compared themselves."""
-    shards = value.live.get("NumNodeGroups")
-    replicas = value.live.get("ReplicasPerNodeGroup")
-    if value.declared is not ABSENT or not (isinstance(shards, int) and isinstance(replicas, int)):
-        return False
-    return bool(value.actual == shards * (replicas + 1))
-
-
-def _has_same_members(value: ControlledValue) -> bool:
-    """Match a failover, which changes only the roles of the members."""
-    old_roles = sorted(str(get_path(member, "Role")) for member in list_or_empty(value.expected))
-    new_roles = sorted(str(get_path(member, "Role")) for member in list_or_empty(value.actual))
-    before = [{**member, "Role": ""} for member in list_or_empty(value.expected)]
-    after = [{**member, "Role": ""} for member in list_or_empty(value.actual)]
-    if old_roles != new_roles:
-        return False
-    # A live member can have more fields than the expected one.
-    return all(any(old.items() <= new.items() for new in after) for old in before)
-
-
-GLOBAL_REPLICATION_GROUP = ResourceType(
-    name="AWS::ElastiCache::GlobalReplicationGroup",
-    properties={
-        "Members": Prop(
-            controlled_by=accept_if(_has_same_members), evidence="FailoverGlobalReplicationGroup reference"
-        )
-    },
-)
-
-REPLICATION_GROUP = ResourceType(
-    name="AWS::ElastiCache::ReplicationGroup",
-    follow_up=_REBOOT,
-    restore="elasticache:CreateReplicationGroup, if a snapshot exists",
-    properties={
-        "AutoMinorVersionUpgrade": Prop(initial_value=True, evidence=RECORDED),
-        "AutomaticFailoverEnabled": Prop(
-            initial_value=_get_initial_failover,
-            controlled_by=accept_if(_is_global_failover_setting),
-            evidence=BUG_REPORT,
-        ),
-        "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
-        "LogDeliveryConfigurations": TERRAFORM_SET,
-        "NumCacheClusters": Prop(controlled_by=accept_if(_is_derived_node_count), evidence=BUG_REPORT),
-        "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
-        "PrimaryClusterId": Prop(
-            controlled_by=accept_if(_is_failover_node),
-            evidence="CreateReplicationGroup reference: automatic failover promotes a replica",
-        ),
-        "ReplicasPerNodeGroup": Prop(
-            autoscaled_by=scaled_by("elasticache:replication-group:Replicas", _is_group)
-        ),
-    },
-    update_handler=UpdateHandler(reset_values={"AutoMinorVersionUpgrade": True}, evidence=LIVE_REVERT),
 )
 
 

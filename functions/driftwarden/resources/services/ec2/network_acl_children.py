@@ -1,0 +1,79 @@
+"""The entries that can be added to a network ACL outside a stack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from driftwarden.core.model import Properties
+from driftwarden.resources.spec.children import (
+    Child,
+    ChildCollection,
+    DeclaredBy,
+    Removal,
+)
+from driftwarden.resources.spec.networks import ANYWHERE_CIDRS, normalize_cidr
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.tagging_api import build_arn_template
+from driftwarden.resources.spec.value_pairs import pair_fields
+from driftwarden.resources.spec.writes import Write
+
+_MAX_RULE_NUMBER: Final = 32766
+"""Higher numbers are reserved for the default deny entries (CreateNetworkAclEntry reference)."""
+
+
+def _pair_entry_values(properties: Properties, entry: Child) -> Iterator[tuple[Any, Any]]:
+    fields = ["Protocol", "RuleAction"]
+    if "PortRange" in entry:
+        fields += ["PortRange.From", "PortRange.To"]
+    yield from pair_fields(*fields)(properties, entry)
+    for name in properties.keys() & {"CidrBlock", "Ipv6CidrBlock"}:
+        yield normalize_cidr(str(properties[name])), entry.get(name)
+
+
+def _identify_entry(entry: Child) -> str:
+    if str(entry.get("Egress")).lower() == "true":
+        return f"egress:{entry.get('RuleNumber')}"
+    return f"ingress:{entry.get('RuleNumber')}"
+
+
+def _allows_public_ingress(entry: Child) -> bool:
+    source = entry.get("CidrBlock") or entry.get("Ipv6CidrBlock")
+    return entry.get("RuleAction") == "allow" and not entry.get("Egress") and source in ANYWHERE_CIDRS
+
+
+NETWORK_ACL_CHILDREN = (
+    ChildCollection(
+        name="Entries",
+        calls=(
+            Call(
+                "DescribeNetworkAcls",
+                {"NetworkAclIds": ["{id}"]},
+                result_path="NetworkAcls.0.Entries",
+                cached_path="main.Entries",
+            ),
+        ),
+        identity=_identify_entry,
+        declared_by=(
+            DeclaredBy(
+                "AWS::EC2::NetworkAclEntry",
+                parent="NetworkAclId",
+                keys=lambda record: [_identify_entry(record.properties)],
+                values=_pair_entry_values,
+            ),
+        ),
+        is_implicit=lambda entry, _: entry["RuleNumber"] > _MAX_RULE_NUMBER,
+        created_by="CreateNetworkAclEntry",
+        effect="An added entry changes which traffic is allowed",
+        is_public=_allows_public_ingress,
+        removal=Removal(
+            Write(
+                "DeleteNetworkAclEntry",
+                {"NetworkAclId": "{id}", "RuleNumber": "{child.RuleNumber}", "Egress": "{child.Egress}"},
+            ),
+            resources=(build_arn_template("ec2", "network-acl/{id}"),),
+            warning="the traffic that the entry allows or denies is evaluated by later entries",
+            allows_bulk_revert=True,
+        ),
+    ),
+)

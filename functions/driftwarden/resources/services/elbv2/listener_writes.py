@@ -1,0 +1,133 @@
+"""Revert the protocol, actions and certificates of a load balancer listener."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.writes import CustomWrite
+
+
+def _modify_listener(update: ResourceUpdate) -> None:
+    """Update the listener. Protocol, certificate and security policy must change in one request."""
+    secure = update.desired.get("Protocol") in TLS_PROTOCOLS
+    fields = ["Port", "Protocol", "DefaultActions"]
+    if secure:
+        fields.extend(TLS_ONLY_PROPERTIES)
+
+    request: dict[str, Any] = {"ListenerArn": update.id}
+    for name in fields:
+        if not update.differs(name):
+            continue
+        value = _build_request_field(name, update)
+        if value is not ABSENT:
+            request[name] = value
+    has_changes = len(request) > 1
+    if has_changes:
+        update.call("ModifyListener", request)
+    if secure and update.differs("Certificates"):
+        _set_additional_certificates(update)
+
+
+def _build_request_field(name: str, update: ResourceUpdate) -> Any:
+    """Return the value of a ModifyListener field, or ABSENT to omit it."""
+    if name in _FIELD_BUILDERS:
+        return _FIELD_BUILDERS[name](update)
+    return update.get_desired(name)
+
+
+TLS_PROTOCOLS: Final = frozenset({"HTTPS", "TLS"})
+TLS_ONLY_PROPERTIES: Final = ("SslPolicy", "Certificates", "AlpnPolicy", "MutualAuthentication")
+
+
+def _build_actions(update: ResourceUpdate) -> Any:
+    """Build DefaultActions, reusing the existing OIDC client secret, which cannot be read."""
+    has_secret = any("AuthenticateOidcConfig" in action for action in update.live.get("DefaultActions") or ())
+    result = []
+    for action in update.get_desired("DefaultActions"):
+        oidc = action.get("AuthenticateOidcConfig")
+        if oidc is None:
+            result.append(action)
+            continue
+        if not has_secret:
+            raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; set it by hand")
+        oidc_config = {name: value for name, value in oidc.items() if name != "ClientSecret"}
+        oidc_config["UseExistingClientSecret"] = True
+        result.append(action | {"AuthenticateOidcConfig": oidc_config})
+    return result
+
+
+def _get_default_certificate(certificates: Any) -> Any:
+    """Return the ARN of the default certificate, or ABSENT."""
+    listed = list_or_empty(certificates)
+    if not listed:
+        return ABSENT
+    default = next((certificate for certificate in listed if certificate.get("IsDefault")), listed[0])
+    return default.get("CertificateArn", ABSENT)
+
+
+def _build_certificates(update: ResourceUpdate) -> Any:
+    """Return the default certificate for ModifyListener, or ABSENT if it is unchanged."""
+    desired, live = map(_get_default_certificate, update.get_values("Certificates"))
+    if desired is ABSENT:
+        raise UpdateFailed("the expected values have no certificate for this HTTPS or TLS listener")
+    if desired == live:
+        return ABSENT
+    return [{"CertificateArn": desired}]
+
+
+def _list_certificate_arns(listener: Properties) -> list[str]:
+    certificates = listener.get("Certificates") or ()
+    return [item["CertificateArn"] for item in certificates if item.get("CertificateArn")]
+
+
+def _set_additional_certificates(update: ResourceUpdate) -> None:
+    """Add and remove the certificates other than the default, which ModifyListener sets."""
+    desired = _list_certificate_arns(update.desired)
+    live = _list_certificate_arns(update.live)
+    default, live_default = map(_get_default_certificate, update.get_values("Certificates"))
+
+    missing = [{"CertificateArn": arn} for arn in desired if arn not in live and arn != default]
+    if missing:
+        update.call("AddListenerCertificates", {"ListenerArn": update.id, "Certificates": missing})
+
+    extra = [{"CertificateArn": arn} for arn in live if arn not in desired and arn != live_default]
+    if extra:
+        update.call("RemoveListenerCertificates", {"ListenerArn": update.id, "Certificates": extra})
+
+
+def _build_mutual_authentication(update: ResourceUpdate) -> Any:
+    settings = {"Mode": "off"}
+    if not update.is_unset("MutualAuthentication"):
+        settings.update(update.get_desired("MutualAuthentication"))
+    settings.pop("TrustStoreAssociationStatus", None)
+    return settings
+
+
+def _build_ssl_policy(update: ResourceUpdate) -> Any:
+    if update.is_unset("SslPolicy"):
+        return ABSENT
+    return update.get_desired("SslPolicy")
+
+
+def _build_alpn_policy(update: ResourceUpdate) -> Any:
+    if update.is_unset("AlpnPolicy"):
+        return ["None"]
+    return update.get_desired("AlpnPolicy")
+
+
+_FIELD_BUILDERS: Final[Mapping[str, Callable[[ResourceUpdate], Any]]] = {
+    "DefaultActions": _build_actions,
+    "Certificates": _build_certificates,
+    "SslPolicy": _build_ssl_policy,
+    "AlpnPolicy": _build_alpn_policy,
+    "MutualAuthentication": _build_mutual_authentication,
+}
+
+MODIFY_LISTENER = CustomWrite(
+    _modify_listener, ("ModifyListener", "AddListenerCertificates", "RemoveListenerCertificates")
+)

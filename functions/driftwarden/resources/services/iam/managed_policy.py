@@ -1,0 +1,111 @@
+"""IAM managed policies."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from driftwarden.core.keyed_lists import get_element_name
+from driftwarden.resources.services.iam.common import NOT_FOUND, build_list_call
+from driftwarden.resources.services.iam.siblings import build_attachment_finder
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
+from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sources import RECORDED
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
+from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, TagWrite
+
+_MAX_VERSIONS: Final = 5
+"""Maximum number of versions of a managed policy (IAM quotas)."""
+
+
+def _set_document(update: ResourceUpdate) -> None:
+    """Create a new default version. At the quota, delete the oldest inactive version first."""
+    versions = update.call_read("ListPolicyVersions", {"PolicyArn": update.id})["Versions"]
+    if len(versions) >= _MAX_VERSIONS:
+        inactive = [version for version in versions if not version["IsDefaultVersion"]]
+        oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
+        update.warnings.append(f"PolicyDocument: version {oldest['VersionId']} is deleted to make room")
+        update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
+
+    document = json_document.write(update.desired["PolicyDocument"])
+    update.call(
+        "CreatePolicyVersion", {"PolicyArn": update.id, "PolicyDocument": document, "SetAsDefault": True}
+    )
+
+
+def _build_attach_write(kind: str) -> ListWrite:
+    """Build an attach-only write, since principals outside the stack may use the policy too."""
+    return ListWrite(f"Attach{kind}Policy", remove="", params={"PolicyArn": "{id}"}, add_path=f"{kind}Name")
+
+
+_ATTACHED_ELSEWHERE: Final = RevertWarning(
+    "it is attached to principals that the template does not name, which would lose permissions",
+    removes_elements,
+)
+
+_DOCUMENT = CustomWrite(_set_document, ("DeletePolicyVersion", "CreatePolicyVersion"), can_unset=False)
+_ROLES = _build_attach_write("Role")
+_GROUPS = _build_attach_write("Group")
+_USERS = _build_attach_write("User")
+_TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
+
+
+def _build_principals_prop(kind: str, write: AnyWrite, *, evidence: str) -> Prop:
+    """Build the property that lists the groups, roles or users that a managed policy is attached to."""
+    return Prop(
+        pluck(f"{kind}Name"),
+        response_path=f"entities.Policy{kind}s",
+        kind=ComparisonKind.AT_LEAST,
+        write=write,
+        refuse=_ATTACHED_ELSEWHERE,
+        owned_by=build_attachment_finder(kind),
+        detachable=True,
+        element_key=get_element_name,
+        evidence=evidence,
+        never_defaulted=True,
+    )
+
+
+MANAGED_POLICY = ResourceType(
+    name="AWS::IAM::ManagedPolicy",
+    not_found_codes=NOT_FOUND,
+    calls=(
+        Call("GetPolicy", {"PolicyArn": "{id}"}, result_path="Policy"),
+        Call(
+            "GetPolicyVersion",
+            {"PolicyArn": "{id}", "VersionId": "{main.DefaultVersionId}"},
+            result_path="PolicyVersion.Document",
+            result_key="document",
+            not_configured_codes=NOT_FOUND,
+        ),
+        Call(
+            "ListEntitiesForPolicy",
+            {"PolicyArn": "{id}"},
+            result_path=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
+            result_key="entities",
+            paginate=True,
+            not_configured_codes=NOT_FOUND,
+        ),
+        build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
+    ),
+    update_read_calls=(Call("ListPolicyVersions"),),
+    properties={
+        "Description": Prop(empty=""),
+        "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),
+        "ManagedPolicyName": Prop(response_path="PolicyName"),
+        "Path": Prop(default="/", evidence="CreatePolicy reference"),
+        "PolicyDocument": Prop(
+            non_empty(),
+            response_path="document",
+            write=_DOCUMENT,
+            warn="the permissions of all attached principals change",
+        ),
+        "Roles": _build_principals_prop("Role", _ROLES, evidence=RECORDED),
+        "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
+        "Users": _build_principals_prop("User", _USERS, evidence="ListEntitiesForPolicy reference"),
+    },
+    writes=(_DOCUMENT, _ROLES, _GROUPS, _USERS, _TAGS),
+)
