@@ -9,8 +9,7 @@ from driftwarden.compare.canonical import arns, graphql, text
 from driftwarden.compare.context import ComparisonContext
 from driftwarden.compare.kms import is_same_key
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.networks import normalize_cidr
-from driftwarden.resources.spec.networks import normalize_ip_protocol
+from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 
 SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
     ComparisonKind.CASELESS: str.lower,

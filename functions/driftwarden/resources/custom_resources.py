@@ -12,7 +12,7 @@ from typing import Any, Final
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.ec2.security_group import SECURITY_GROUP
 from driftwarden.resources.services.ec2.security_group_rules import (
-    DIRECTIONS,
+    PEER_FIELDS_BY_DIRECTION,
     build_permission,
     flatten_permissions,
     format_rule_key,
@@ -59,8 +59,9 @@ def _declares_rule(record: ResourceState, rule: Child) -> bool:
     return record.properties.get("GroupId") == rule["GroupId"] and is_declared_rule(record.properties, rule)
 
 
-def _build_rule_collection(name: str, field: str) -> ChildCollection:
-    direction, peers = DIRECTIONS[name]
+def _build_rule_collection(direction: str, field: str) -> ChildCollection:
+    name = f"SecurityGroup{direction}"
+    peers = PEER_FIELDS_BY_DIRECTION[direction]
     listing = replace(_DESCRIBE_GROUP, result_path=f"SecurityGroups.0.{field}", cached_path=f"main.{field}")
     request: dict[str, Any] = {
         "GroupId": _GROUP_ID,
@@ -95,8 +96,8 @@ DEFAULT_SECURITY_GROUP = ParentType(
     deploy_inputs=(*_HANDLER_INPUTS, "Account"),
     properties={"DefaultSecurityGroupId": Prop(response_path="GroupId")},
     children=(
-        _build_rule_collection("SecurityGroupIngress", "IpPermissions"),
-        _build_rule_collection("SecurityGroupEgress", "IpPermissionsEgress"),
+        _build_rule_collection("Ingress", "IpPermissions"),
+        _build_rule_collection("Egress", "IpPermissionsEgress"),
     ),
 )
 

@@ -21,8 +21,7 @@ from driftwarden.compare.canonical.text import (
 )
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.spec.networks import normalize_cidr
-from driftwarden.resources.spec.networks import normalize_ip_protocol
+from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 
 texts = st.text(st.characters(codec="utf-8"), max_size=12)
 scalars = st.one_of(texts, st.integers(-10_000, 10_000), st.booleans(), st.none())

@@ -9,27 +9,28 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.converters import Converter
-from driftwarden.resources.spec.sorting import build_collation_key
-from driftwarden.resources.spec.converters import capitalize_keys
-from driftwarden.resources.spec.converters import convert_fields
-from driftwarden.resources.spec.converters import drop_empty_result
-from driftwarden.resources.spec.converters import flag
-from driftwarden.resources.spec.converters import iso_time
-from driftwarden.resources.spec.converters import json_document
-from driftwarden.resources.spec.converters import map_items
-from driftwarden.resources.spec.converters import non_empty
+from driftwarden.resources.spec.converters import (
+    Converter,
+    capitalize_keys,
+    convert_fields,
+    drop_empty_result,
+    flag,
+    iso_time,
+    json_document,
+    map_items,
+    non_empty,
+    number,
+    pick,
+    pick_with_defaults,
+    pluck,
+    rename_fields,
+    tag_list,
+    tag_map,
+    to_request_value,
+    wrap_in,
+)
 from driftwarden.resources.spec.networks import normalize_ip_protocol
-from driftwarden.resources.spec.converters import number
-from driftwarden.resources.spec.converters import pick
-from driftwarden.resources.spec.converters import pick_with_defaults
-from driftwarden.resources.spec.converters import pluck
-from driftwarden.resources.spec.converters import rename_fields
-from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.converters import tag_map
-from driftwarden.resources.spec.converters import to_request_value
-from driftwarden.resources.spec.converters import wrap_in
+from driftwarden.resources.spec.sorting import build_collation_key, sort_by
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,8 @@ from __future__ import annotations
 import re
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.writes import Write

@@ -2,10 +2,10 @@
 
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.versions import is_automatic_upgrade
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.versions import is_automatic_upgrade
 
 _ENUMS = {
     "DocDbSettings": "NestingLevel",

@@ -6,14 +6,13 @@ import re
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.versions import is_later_version
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.versions import is_later_version
 
 CONFIGURATION_TEMPLATE = ResourceType(
     name="AWS::ElasticBeanstalk::ConfigurationTemplate",

@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.dependencies import only_with

@@ -156,22 +156,25 @@ def _build_table_request(context: ResourceRead) -> Any:
 def _add_table_identity(response: Any, context: ResourceRead) -> Any:
     """Add the bucket, namespace and name, taken from the physical id where it contains them.
 
-    The id is a table's ARN, or `bucket ARN|namespace|name`. Later calls and properties use the added fields:
-    `bucket` is the bucket's ARN, and `in` is the namespace as text, where the API's `namespace` is a list.
+    The id is a table's ARN, or `bucket ARN|namespace|name`. Later calls and properties use the added fields.
     """
     if not _is_arn(context):
         bucket, namespace, name = context.id_parts[:_TABLE_PARTS]
-        return {"name": name, **response, "bucket": bucket, "in": namespace}
+        return {"name": name, **response, "bucketArn": bucket, "namespaceName": namespace}
     if not response.get("name") or not response.get("namespace"):
         raise EmptyResponseError("s3tables:GetTable", "the table's name and namespace")
-    return {**response, "bucket": context.id.rsplit(_TABLE_IN_ARN, 1)[0], "in": response["namespace"][0]}
+    return {
+        **response,
+        "bucketArn": context.id.rsplit(_TABLE_IN_ARN, 1)[0],
+        "namespaceName": response["namespace"][0],
+    }
 
 
 def _build_table_setting_call(setting: str, result_key: str, result_path: str, *names: str) -> Call:
     """Declare a call that runs only if one of the properties `names` has an expected value."""
     return Call(
         f"GetTable{setting}",
-        {"tableBucketARN": "{main.bucket}", "namespace": "{main.in}", "name": "{main.name}"},
+        {"tableBucketARN": "{main.bucketArn}", "namespace": "{main.namespaceName}", "name": "{main.name}"},
         result_path=result_path,
         result_key=result_key,
         not_configured_codes=_NOT_FOUND,
@@ -200,7 +203,7 @@ TABLE = ResourceType(
         ),
         "Format": Prop(response_path="format"),
         "Name": Prop(response_path="name"),
-        "Namespace": Prop(response_path="in"),
+        "Namespace": Prop(response_path="namespaceName"),
         "OpenTableFormat": Prop(response_path="format"),
         "SnapshotManagement": Prop(
             _build_maintenance_converter(
@@ -211,7 +214,7 @@ TABLE = ResourceType(
             response_path=f"maintenance.{_SNAPSHOTS}",
         ),
         "StorageClassConfiguration": Prop(wrap_in("StorageClass"), response_path="class"),
-        "TableBucketARN": Prop(response_path="bucket"),
+        "TableBucketARN": Prop(response_path="bucketArn"),
         "TableName": Prop(response_path="name"),
         "Tags": Prop(_convert_tags, response_path="tags", empty=[]),
     },

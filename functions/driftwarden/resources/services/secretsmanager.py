@@ -7,10 +7,8 @@ from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.iam_actions import (

@@ -1,11 +1,7 @@
 """Amazon SES."""
 
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import ChildRead
-from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.children import Removal
 from driftwarden.resources.spec.attached_policies import parse_policy
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, ParentType, Removal
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with

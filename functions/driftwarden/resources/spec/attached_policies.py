@@ -31,9 +31,13 @@ def parse_policy(text: Any) -> list[Child]:
     if not isinstance(statements, list):
         statements = [statements]
     return [{**document, "Statement": statements}]
+
+
 def parse_statements(text: Any) -> list[Child]:
     """Return the statements of a policy's JSON text, or [] if there is no policy."""
     return [statement for policy in parse_policy(text) for statement in policy["Statement"]]
+
+
 def build_policy_collection(
     name: str,
     call: Call,

@@ -253,9 +253,3 @@ def list_call(operation: str, params: Mapping[str, Any], result_path: str, *empt
 def join_properties(*names: str) -> Callable[[ResourceState], Iterable[str]]:
     """Return a `DeclaredBy.keys` function for a key made of several properties, separated by colons."""
     return lambda record: [":".join(str(record.properties.get(name, "")) for name in names)]
-
-
-
-
-
-

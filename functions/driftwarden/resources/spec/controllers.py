@@ -97,12 +97,6 @@ def accept_new_options(key: str) -> Controller:
     return resolve
 
 
-
-
-
-
-
-
 def accept_attached(type_name: str, reference: str, field: str) -> Controller:
     """Build a rule for an undeclared value that an attachment resource sets after the capture.
 

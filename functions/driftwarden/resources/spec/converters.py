@@ -275,37 +275,30 @@ def to_camel_case(name: str) -> str:
     return name[0].lower() + name[1:]
 
 
-def recase_keys(upper: bool, verbatim: frozenset[str] = frozenset()) -> ConvertFunction:
-    """Build a converter that recursively changes the case of each key's first letter.
-
-    Args:
-        upper: True for upper case, False for lower case.
-        verbatim: Input keys whose values are user-defined maps, which are left unchanged.
-    """
-    change_case = str.upper if upper else str.lower
-
-    def walk(value: Any) -> Any:
-        if isinstance(value, list):
-            return [walk(item) for item in value]
-        if not isinstance(value, Mapping):
-            return value
-
-        result = {}
-        for key, item in value.items():
-            new_key = change_case(key[:1]) + key[1:]
-            if key in verbatim:
-                result[new_key] = item
-            else:
-                result[new_key] = walk(item)
-        return result
-
-    return walk
-
-
 def capitalize_keys(*verbatim: str) -> Converter:
     """Build a recursive camelCase to PascalCase converter that skips the values of `verbatim` keys."""
     kept = frozenset(verbatim) | {item[:1].upper() + item[1:] for item in verbatim}
-    return Converter(read=recase_keys(True, kept), write=recase_keys(False, kept))
+    return Converter(
+        read=lambda value: recase_keys(value, str.upper, kept),
+        write=lambda value: recase_keys(value, str.lower, kept),
+    )
+
+
+def recase_keys(value: Any, change_case: Callable[[str], str], verbatim: frozenset[str] = frozenset()) -> Any:
+    """Change the case of each key's first letter, recursively, except in the values of `verbatim` keys."""
+    if isinstance(value, list):
+        return [recase_keys(item, change_case, verbatim) for item in value]
+    if not isinstance(value, Mapping):
+        return value
+
+    result = {}
+    for key, item in value.items():
+        new_key = change_case(key[:1]) + key[1:]
+        if key in verbatim:
+            result[new_key] = item
+        else:
+            result[new_key] = recase_keys(item, change_case, verbatim)
+    return result
 
 
 def _format_timestamp(value: Any) -> Any:
@@ -317,16 +310,6 @@ def _format_timestamp(value: Any) -> Any:
 
 iso_time = Converter(read=_format_timestamp, write=lambda value: value)
 """Converts a datetime to ISO 8601 in UTC with milliseconds, which requests also accept."""
-
-
-
-
-
-
-
-
-
-
 
 
 def wrap_items(field: str, convert: ConvertFunction) -> ConvertFunction:

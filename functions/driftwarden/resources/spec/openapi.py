@@ -1,12 +1,7 @@
 """Reads the OpenAPI definition of a REST or HTTP API, to derive what API Gateway creates from it.
 
-Terms:
-    operation: One HTTP method of one path. It becomes a method of a REST API or a route of an HTTP API.
-    scheme: A named security scheme. It defines an authorizer, IAM authorization or an API key.
-    extension: A field whose name starts with `x-amazon-apigateway-`.
-    unknown value: A marker string in place of a part that cannot be determined. A scan reports that part as
-        not compared. `get_or_unknown` turns a ValueUnavailable error into such a marker.
-    hidden: Unknown, or masked as a secret.
+A part that cannot be determined is replaced with an unknown value: a marker string that a scan reports as not
+compared. `get_or_unknown` turns a ValueUnavailable error into such a marker.
 
 Sources: API Gateway Developer Guide, "OpenAPI extensions", and the responses that LocalStack's
 `test_apigateway_import` recorded from AWS.
@@ -25,19 +20,15 @@ from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import format_unknown, is_hidden
 from driftwarden.resources.spec.expansion import ExpansionInput
 from driftwarden.resources.spec.openapi_fields import (
-    LAMBDA_AUTHORIZER_TYPES,
     as_list,
     as_map,
-    as_text,
-    convert_authorization,
-    convert_authorizer,
     get_or_unknown,
     is_set,
 )
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.responses import get_path
 
-EXTENSION: Final = "x-amazon-apigateway-"
+EXTENSION_PREFIX: Final = "x-amazon-apigateway-"
 REIMPORT: Final = (
     "the OpenAPI definition sets it, and a deploy imports that only if it changed; restore it by hand, "
     "or change the definition (for example `info.version`) and deploy"
@@ -46,9 +37,8 @@ REIMPORT: Final = (
 
 _OPERATIONS: Final = {
     **{name: name.upper() for name in ("delete", "get", "head", "options", "patch", "post", "put")},
-    f"{EXTENSION}any-method": "ANY",
+    f"{EXTENSION_PREFIX}any-method": "ANY",
 }
-_TOP_LEVEL_SECURITY: Final = format_unknown("API Gateway may ignore or apply the top-level security")
 _MAX_SHARED_CHARACTERS: Final = 4_000_000
 """Limits the parts that operations share, through which a small document can define a huge API."""
 _MAX_REASON_LENGTH: Final = 300
@@ -59,6 +49,7 @@ class OpenApiDefinition:
 
     Attributes:
         root: The document.
+        security_schemes: By name, from where OpenAPI 2 or 3 has them.
         skipped: Names the parts that API Gateway imports but a scan does not compare.
     """
 
@@ -72,7 +63,7 @@ class OpenApiDefinition:
             "${AWS::Region}": source.region,
         }
         self.root = as_map(self._substitute_variables(source.read_document()))
-        self._schemes = {
+        self.security_schemes = {
             **as_map(self.root.get("securityDefinitions")),
             **as_map(as_map(self.root.get("components")).get("securitySchemes")),
         }
@@ -105,11 +96,11 @@ class OpenApiDefinition:
         document, *steps = str(fields["$ref"]).split("/")
         # A JSON pointer writes "/" as "~1" and "~" as "~0".
         target = get_value(self.root, tuple(step.replace("~1", "/").replace("~0", "~") for step in steps))
-        if document != "#" or target is ABSENT or "$ref" in as_map(self._count_toward_size_limit(target)):
+        if document != "#" or target is ABSENT or "$ref" in as_map(self.count_toward_size_limit(target)):
             raise ValueUnavailable("the definition has a reference that a scan cannot follow")
         return as_map(target)
 
-    def _count_toward_size_limit(self, value: Any) -> Any:
+    def count_toward_size_limit(self, value: Any) -> Any:
         """Count one use of a shared part against `_MAX_SHARED_CHARACTERS`, and return the part."""
         if self._remaining_characters > 0:
             self._remaining_characters -= len(repr(value))
@@ -117,8 +108,8 @@ class OpenApiDefinition:
             raise ValueUnavailable("the definition is too large after its references are expanded")
         return value
 
-    def iter_operations(self, base_mode: Any) -> Iterator[tuple[str, str, Any]]:
-        """Yield (HTTP method, path, operation). A path without operations has the method "".
+    def iter_paths(self, base_mode: Any) -> Iterator[tuple[str, dict[str, Any]]]:
+        """Yield each path with its operations by HTTP method, such as `("/pets", {"GET": {...}})`.
 
         `base_mode` is the import's base path option: "ignore", "prepend" or "split".
         """
@@ -130,13 +121,9 @@ class OpenApiDefinition:
                 # The path item is unknown, so it may have any operation.
                 item = dict.fromkeys(_OPERATIONS, item)
             operations = {_OPERATIONS[key.lower()]: item[key] for key in item if key.lower() in _OPERATIONS}
-            if name.startswith("x-"):
-                continue  # An OpenAPI extension, not a path.
-
-            if not operations:
-                yield "", path, {}
-            for method, operation in operations.items():
-                yield method, path, operation
+            is_extension = name.startswith("x-")
+            if not is_extension:
+                yield path, operations
 
     def _get_base_path(self, mode: Any) -> str:
         """Return the prefix that the import adds to every path.
@@ -163,61 +150,10 @@ class OpenApiDefinition:
                 return str(value)
         return ""
 
-    def list_authorizers(self) -> dict[str, Any]:
-        """Return the authorizers by name, including those that no operation uses."""
-        found = {name: get_or_unknown(self._convert_scheme, scheme) for name, scheme in self._schemes.items()}
-        return {name: authorizer for name, authorizer in found.items() if authorizer}
-
-    def _convert_scheme(self, value: Any) -> Properties:
-        """Return the authorizer that a scheme defines, or `{}` if it defines none."""
-        scheme = self.resolve(value)
-        fields = dict(as_map(scheme.get(f"{EXTENSION}authorizer")))
-        if str(fields.get("type")).lower() in ("token", "cognito_user_pools"):
-            fields["identitySource"] = f"method.request.header.{as_text(scheme.get('name'))}"
-        if not fields:
-            return {}
-        return convert_authorizer(fields)
-
-    def get_authorization(self, operation: Properties) -> dict[str, Any]:
-        """Return an operation's `AuthorizationType`, `ApiKeyRequired`, and authorizer with its scopes.
-
-        Each field comes from the first of these that sets it:
-
-        1. The operation's `security`.
-        2. The operation's `auth` extension, which sets only the type.
-        3. The top-level `security`, unless step 1 set the type. Its fields get unknown values: the Developer
-           Guide ("Important notes") says that an import ignores it, but recorded imports apply some of it.
-        4. The defaults: no authorization and no API key.
-        """
-        result = self._convert_security(operation.get("security"))
-        inherited = []
-        if "AuthorizationType" not in result:
-            inherited = self._count_toward_size_limit(self.root.get("security"))
-        if kind := as_map(operation.get(f"{EXTENSION}auth")).get("type"):
-            result.setdefault("AuthorizationType", as_text(kind).upper())
-        unknown = dict.fromkeys(self._convert_security(inherited), _TOP_LEVEL_SECURITY)
-        return {"AuthorizationType": "NONE", "ApiKeyRequired": False} | unknown | result
-
-    def _convert_security(self, requirements: Any) -> dict[str, Any]:
-        """Return the fields that a `security` list, `[{scheme name: scopes}]`, sets.
-
-        A name without a scheme, such as SAM's `NONE`, has no effect. The first authorizer is used.
-        """
-        result: dict[str, Any] = {}
-        for requirement in as_list(requirements):
-            for name, scopes in as_map(requirement).items():
-                scheme = self.resolve(self._schemes.get(name))
-                if authorization := _convert_scheme_authorization(scheme, name, scopes):
-                    if "AuthorizationType" not in result:
-                        result |= authorization
-                elif scheme.get("type") == "apiKey":
-                    result["ApiKeyRequired"] = _convert_api_key_scheme(scheme)
-        return result
-
     def skip_extensions(self, fields: Properties, *compared: str) -> None:
         """Add the API Gateway extensions of an object to `skipped`, except for the `compared` ones."""
         for name in fields:
-            if name.startswith(EXTENSION) and name.removeprefix(EXTENSION) not in compared:
+            if name.startswith(EXTENSION_PREFIX) and name.removeprefix(EXTENSION_PREFIX) not in compared:
                 self.skipped.add(name)
 
     def get_info(self, name: str) -> Any:
@@ -228,7 +164,7 @@ class OpenApiDefinition:
         """Return the extension, which is at the top level in OpenAPI 2 and in a server in OpenAPI 3."""
         parents = (self.root, *map(as_map, as_list(self.root.get("servers"))))
         for parent in parents:
-            if configuration := as_map(parent.get(f"{EXTENSION}endpoint-configuration")):
+            if configuration := as_map(parent.get(f"{EXTENSION_PREFIX}endpoint-configuration")):
                 return configuration
         return {}
 
@@ -243,20 +179,3 @@ class OpenApiDefinition:
             self._source.add_gap((self._source.source,), f"these parts are not compared: {names}")
         declared = self._source.record.properties
         return {name: value for name, value in defined.items() if is_set(value) and name not in declared}
-
-
-def _convert_scheme_authorization(scheme: Properties, name: str, scopes: Any) -> dict[str, Any]:
-    """Return the fields that a scheme with an authorizer or with IAM sets. Other schemes give `{}`."""
-    if authorizer := as_map(scheme.get(f"{EXTENSION}authorizer")):
-        kind = as_text(authorizer.get("type")).upper()
-        return convert_authorization(LAMBDA_AUTHORIZER_TYPES.get(kind, kind), name, scopes)
-    if as_text(scheme.get(f"{EXTENSION}authtype", "")).lower() == "awssigv4":
-        return {"AuthorizationType": "AWS_IAM"}
-    return {}
-
-
-def _convert_api_key_scheme(scheme: Properties) -> bool | str:
-    """Return `ApiKeyRequired`: True for the standard header, otherwise an unknown value."""
-    if as_text(scheme.get("name")).lower() == "x-api-key":
-        return True
-    return format_unknown("the API key has another header")

@@ -21,6 +21,8 @@ def build_collation_key(text: str) -> tuple[str, str]:
         else:
             ranked.append(f"0{character}")
     return "".join(ranked), text.swapcase()
+
+
 def sort_by(*fields: str) -> ConvertFunction:
     """Build a converter that sorts objects by the given fields, ignoring case."""
 

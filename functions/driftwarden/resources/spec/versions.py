@@ -19,6 +19,8 @@ def is_later_version(before: Any, after: Any, *, fixed_parts: int) -> bool:
     new = [int(part) for part in re.findall(r"\d+", after)]
     same_text = re.sub(r"[\d.]", "", before) == re.sub(r"[\d.]", "", after)
     return same_text and old[:fixed_parts] == new[:fixed_parts] and old < new
+
+
 def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
     """Return whether an engine version increased within its major version.
 
@@ -36,6 +38,8 @@ def is_minor_upgrade(engine: Any, before: Any, after: Any) -> bool:
     if has_short_major and engine != "mariadb":
         return is_later_version(before, after, fixed_parts=1)
     return is_later_version(before, after, fixed_parts=2)
+
+
 def is_automatic_upgrade(value: ControlledValue) -> bool:
     """Match a minor engine upgrade, unless the template, the capture or AWS says that upgrades are off."""
     sides = value.record.properties, value.record.baseline, value.live

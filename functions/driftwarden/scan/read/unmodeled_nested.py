@@ -115,7 +115,7 @@ def read_with_field(context: ReadContext, path: Path, expected: Any, *, everywhe
     field = spec.to_api_name(str(path[-1]))
     value = expected
     if spec.camel_case_api:
-        value = recase_keys(False)(expected)
+        value = recase_keys(expected, str.lower)
 
     probe = OfflineContext(spec, context.record, context.access, context.siblings, context.properties)
     probe.responses.update(context.responses)

@@ -14,7 +14,7 @@ from driftwarden.core.model import Properties
 from driftwarden.resources.services.apigateway.children import LIST_AUTHORIZERS, LIST_RESOURCES
 from driftwarden.resources.spec.children import ChildRead
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import EXTENSION, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi import EXTENSION_PREFIX, REIMPORT, OpenApiDefinition
 from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
@@ -25,8 +25,9 @@ from driftwarden.resources.spec.openapi_fields import (
     select_authorizers,
     select_fields,
 )
+from driftwarden.resources.spec.openapi_security import get_authorization, list_authorizers
 
-_INTEGRATION: Final = {
+_INTEGRATION_DEFAULTS: Final = {
     **dict.fromkeys(("type", "uri", "httpMethod", "credentials", "connectionId", "integrationTarget")),
     **dict.fromkeys(("cacheKeyParameters", "contentHandling", "requestParameters", "requestTemplates")),
     "connectionType": "INTERNET",
@@ -36,7 +37,6 @@ _INTEGRATION: Final = {
     "tlsConfig": {"insecureSkipVerification": False},
 }
 """The compared fields with their defaults (PutIntegration reference)."""
-_UNKNOWN_BASE_MODE: Final = ""
 _RESPONSE: Final = ("contentHandling", "responseParameters", "responseTemplates", "selectionPattern")
 _SETTINGS: Final = (
     "api-key-source",
@@ -48,7 +48,7 @@ _SETTINGS: Final = (
 
 def _convert_integration(fields: Properties, responses: Properties) -> dict[str, Any]:
     by_status = {status: select_fields(response, *_RESPONSE) for status, response in responses.items()}
-    integration = convert_integration(fields, _INTEGRATION)
+    integration = convert_integration(fields, _INTEGRATION_DEFAULTS)
     if by_status:
         integration["IntegrationResponses"] = by_status
     return integration
@@ -58,7 +58,7 @@ def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, 
     fields = definition.resolve(value)
     responses = {}
     # A REST API ignores the payload format version.
-    others = fields.keys() - {*_INTEGRATION, "payloadFormatVersion", "responses"}
+    others = fields.keys() - {*_INTEGRATION_DEFAULTS, "payloadFormatVersion", "responses"}
     definition.skipped |= {f"{name} of integrations" for name in others}
     for pattern, item in as_map(fields.get("responses")).items():
         response = definition.resolve(item)
@@ -83,14 +83,14 @@ def _expand_method(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
     definition.skipped |= {
         f"{name} of methods" for name in ("parameters", "requestBody", "responses") if operation.get(name)
     }
-    method = definition.get_authorization(operation)
-    if integration := operation.get(f"{EXTENSION}integration"):
+    method = get_authorization(definition, operation)
+    if integration := operation.get(f"{EXTENSION_PREFIX}integration"):
         method["Integration"] = get_or_unknown(_expand_integration, definition, integration)
     return method
 
 
 def _get_base_mode(properties: Properties) -> Any:
-    """Return how the import treats the base path: "ignore", "prepend", "split" or `_UNKNOWN_BASE_MODE`.
+    """Return how the import treats the base path: "ignore", "prepend", "split" or "unknown".
 
     Only the parameter `basepath` is documented (ImportRestApi reference), so another spelling has an unknown
     effect.
@@ -99,7 +99,7 @@ def _get_base_mode(properties: Properties) -> Any:
     if "basepath" in parameters:
         return parameters["basepath"]
     if any(name.lower() == "basepath" for name in parameters):
-        return _UNKNOWN_BASE_MODE
+        return "unknown"
     return "ignore"
 
 
@@ -121,7 +121,7 @@ def _record_skipped_parts(definition: OpenApiDefinition) -> None:
 
 
 def _get_api_key_source(definition: OpenApiDefinition) -> Any:
-    key_source = definition.root.get(f"{EXTENSION}api-key-source")
+    key_source = definition.root.get(f"{EXTENSION_PREFIX}api-key-source")
     if not key_source:
         return key_source
     return get_or_unknown(lambda: as_text(key_source).upper())
@@ -136,25 +136,25 @@ def _expand(source: ExpansionInput) -> Properties:
     definition = OpenApiDefinition(source)
     declared = source.record.properties
     methods = {}
-    for method, path, operation in definition.iter_operations(_get_base_mode(declared)):
-        if method:
-            methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation)
-        elif path != "/":
+    for path, operations in definition.iter_paths(_get_base_mode(declared)):
+        if not operations and path != "/":
             source.add_gap(("Resources",), "the definition has a path without methods")
+        for method, operation in operations.items():
+            methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation)
 
     root = definition.root
     endpoint = definition.get_endpoint_configuration()
     _record_skipped_parts(definition)
     values = definition.finish(
         ApiKeySourceType=_get_api_key_source(definition),
-        DefinedAuthorizers=definition.list_authorizers(),
+        DefinedAuthorizers=list_authorizers(definition),
         DefinedMethods=methods,
         DisableExecuteApiEndpoint=endpoint.get("disableExecuteApiEndpoint"),
-        MinimumCompressionSize=root.get(f"{EXTENSION}minimum-compression-size"),
+        MinimumCompressionSize=root.get(f"{EXTENSION_PREFIX}minimum-compression-size"),
         Name=definition.get_info("title"),
-        Policy=root.get(f"{EXTENSION}policy"),
+        Policy=root.get(f"{EXTENSION_PREFIX}policy"),
     )
-    if media_types := root.get(f"{EXTENSION}binary-media-types"):
+    if media_types := root.get(f"{EXTENSION_PREFIX}binary-media-types"):
         values["BinaryMediaTypes"] = get_or_unknown(
             _add_media_types, declared.get("BinaryMediaTypes"), media_types
         )

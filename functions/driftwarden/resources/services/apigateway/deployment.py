@@ -20,7 +20,7 @@ from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.services.apigateway.method_settings import (
     ALL_METHODS,
-    SETTINGS,
+    METHOD_SETTINGS,
     identify_method_setting,
     normalize_method_key,
 )
@@ -73,7 +73,7 @@ def _expand_method_settings(description: Properties) -> dict[str, Any]:
 
     settings = {}
     for key, entry in entries.items():
-        settings[key] = _drop_unset({name: entry.get(name) for name in SETTINGS})
+        settings[key] = _drop_unset({name: entry.get(name) for name in METHOD_SETTINGS})
     return _drop_unset(settings)
 
 
@@ -91,8 +91,7 @@ def _expand_stage(source: ExpansionInput) -> Properties:
     if any(stage.properties.get("StageName") == name for stage in stages):
         return {}  # That resource is compared instead.
 
-    # `SETTINGS` names the method settings, such as LoggingLevel. They move into `MethodSettings`.
-    stage = {key: value for key, value in fields.items() if key not in SETTINGS}
+    stage = {key: value for key, value in fields.items() if key not in METHOD_SETTINGS}
     stage["MethodSettings"] = _expand_method_settings(fields)
     tags = _index_by_key(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
     stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
@@ -134,7 +133,7 @@ def _read_method_settings(response: Properties, expected: Properties) -> dict[st
             inherited = live.get(ALL_METHODS, {})
 
         found[key] = {}
-        for name in SETTINGS:
+        for name in METHOD_SETTINGS:
             if name not in settings:
                 continue
             if name in expected.get(key, ()) or _is_edited(name, settings[name], inherited):

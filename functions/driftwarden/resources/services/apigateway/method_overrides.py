@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.model import Properties, SeverityLevel
 from driftwarden.resources.services.apigateway.method_settings import (
     ALL_METHODS,
-    SETTINGS,
+    METHOD_SETTINGS,
     identify_method_setting,
     normalize_method_key,
 )
@@ -44,8 +44,7 @@ _SWITCHED_OFF: Final = {
 def _list_overrides(read: ChildRead) -> Iterator[Child]:
     """Yield the settings of undeclared methods, and undeclared features that are on for declared ones.
 
-    A feature that has the same value for all methods is inherited, and is not reported for the method. Each
-    child carries `undo`, the patch operation that removes it.
+    Each child carries `undo`, the patch operation that removes it.
     """
     live = (read.fetch(_GET_STAGE) or {}).get("methodSettings", {})
     declared: dict[str, Any] = {ALL_METHODS: {}}
@@ -56,17 +55,23 @@ def _list_overrides(read: ChildRead) -> Iterator[Child]:
         entry = declared.get(normalize_method_key(key))
         if entry is None:
             yield {"path": key, **settings, "undo": {"op": "remove", "path": f"/{key}"}}
+        else:
+            yield from _list_enabled_features(key, entry, live)
+
+
+def _list_enabled_features(key: str, declared: Properties, live_by_key: Properties) -> Iterator[Child]:
+    """Yield the undeclared features that are on for one method, unless it inherits them from all methods."""
+    for name, off in _SWITCHED_OFF.items():
+        field = to_camel_case(name)
+        value = live_by_key[key].get(field, off)
+        is_inherited = key != ALL_METHODS and value == live_by_key.get(ALL_METHODS, {}).get(field)
+        if name in declared or value == off or is_inherited:
             continue
-        for name, off in _SWITCHED_OFF.items():
-            field = to_camel_case(name)
-            path = "/".join((key, *SETTINGS[name]))
-            inherited = off
-            if key != ALL_METHODS:
-                inherited = live.get(ALL_METHODS, {}).get(field)
-            if name not in entry and settings.get(field, off) not in (off, inherited):
-                # A patch value is text: "OFF" for the logging level, and "false" for the flags.
-                undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
-                yield {"path": path, field: settings[field], "undo": undo}
+
+        path = "/".join((key, *METHOD_SETTINGS[name]))
+        # A patch value is text: "OFF" for the logging level, and "false" for the flags.
+        undo = {"op": "replace", "path": f"/{path}", "value": off or "false"}
+        yield {"path": path, field: value, "undo": undo}
 
 
 METHOD_OVERRIDES = ChildCollection(

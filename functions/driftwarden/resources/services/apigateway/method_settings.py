@@ -28,7 +28,7 @@ def read_method_settings(context: ResourceRead) -> Any:
 
 def _build_entry_with_all_settings(key: str) -> dict[str, Any]:
     path, _, method = key.rpartition("/")
-    return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(SETTINGS)}
+    return {"ResourcePath": f"/{path}", "HttpMethod": method, **dict.fromkeys(METHOD_SETTINGS)}
 
 
 def _build_method_key(declared: Mapping[str, Any]) -> tuple[str, str]:
@@ -50,7 +50,7 @@ def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, An
     return setting
 
 
-SETTINGS: Final = {
+METHOD_SETTINGS: Final = {
     "LoggingLevel": ("logging", "loglevel"),
     "DataTraceEnabled": ("logging", "dataTrace"),
     "MetricsEnabled": ("metrics", "enabled"),
@@ -69,7 +69,7 @@ def serialize_method_settings(settings: list[Mapping[str, Any]]) -> dict[str, An
     for entry in settings:
         path, method = _build_method_key(entry)
         kinds = result.setdefault(path.replace("~1", "/"), {}).setdefault(method, {})
-        for name, (kind, field) in SETTINGS.items():
+        for name, (kind, field) in METHOD_SETTINGS.items():
             if entry.get(name) not in (None, ""):
                 kinds.setdefault(kind, {})[field] = entry[name]
     return result

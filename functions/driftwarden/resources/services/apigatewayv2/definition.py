@@ -17,7 +17,7 @@ from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZER
 from driftwarden.resources.spec.children import ChildRead, list_call
 from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import EXTENSION, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi import EXTENSION_PREFIX, REIMPORT, OpenApiDefinition
 from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
@@ -28,9 +28,10 @@ from driftwarden.resources.spec.openapi_fields import (
     select_authorizers,
     select_fields,
 )
+from driftwarden.resources.spec.openapi_security import get_authorization, list_authorizers
 
 _LIST_INTEGRATIONS = list_call("GetIntegrations", {"ApiId": "{id}"}, "Items")
-_INTEGRATION: Final = {
+_INTEGRATION_DEFAULTS: Final = {
     **dict.fromkeys(("type", "uri", "httpMethod", "credentials", "connectionId", "integrationSubtype")),
     **dict.fromkeys(("requestParameters", "responseParameters", "tlsConfig")),
     "connectionType": "INTERNET",
@@ -50,7 +51,7 @@ _CORS: Final = ("allowCredentials", "allowHeaders", "allowMethods", "allowOrigin
 
 
 def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
-    integration = convert_integration(definition.resolve(value), _INTEGRATION)
+    integration = convert_integration(definition.resolve(value), _INTEGRATION_DEFAULTS)
     if as_text(integration.get("Type")) not in ("AWS_PROXY", "HTTP_PROXY"):
         raise ValueUnavailable("HTTP APIs do not support the integration type")
     return integration
@@ -58,9 +59,9 @@ def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, 
 
 def _expand_route(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
     operation = definition.resolve(value)
-    route = definition.get_authorization(operation)
+    route = get_authorization(definition, operation)
     del route["ApiKeyRequired"]  # HTTP APIs have no API keys.
-    if integration := operation.get(f"{EXTENSION}integration"):
+    if integration := operation.get(f"{EXTENSION_PREFIX}integration"):
         route["Integration"] = get_or_unknown(_expand_integration, definition, integration)
     return route
 
@@ -70,7 +71,7 @@ def _add_tags(declared: Any, defined: Any) -> dict[str, Any]:
     tags = {}
     for item in as_list(defined):
         tag = as_map(item)
-        tags[as_text(tag.get("name"))] = tag.get(f"{EXTENSION}tag-value", "")
+        tags[as_text(tag.get("name"))] = tag.get(f"{EXTENSION_PREFIX}tag-value", "")
     return {**tags, **as_map(declared)}
 
 
@@ -78,22 +79,23 @@ def _expand(source: ExpansionInput) -> Properties:
     definition = OpenApiDefinition(source)
     declared = source.record.properties
     routes = {}
-    for method, path, operation in definition.iter_operations(declared.get("BasePath", "ignore")):
-        if not method:
-            continue  # The path has no operations.
-        key = f"{method}:{path}"
-        if method == "ANY" and path.endswith("/$default"):
-            key = "$default"
-        routes[key] = get_or_unknown(_expand_route, definition, operation)
+    for path, operations in definition.iter_paths(declared.get("BasePath", "ignore")):
+        for method, operation in operations.items():
+            key = f"{method}:{path}"
+            if method == "ANY" and path.endswith("/$default"):
+                key = "$default"
+            routes[key] = get_or_unknown(_expand_route, definition, operation)
 
     root = definition.root
-    authorizers = definition.list_authorizers()
+    authorizers = list_authorizers(definition)
     for name in authorizers.keys() - {get_value(route, ("Authorizer",)) for route in routes.values()}:
         authorizers[name] = format_unknown("an import may skip an authorizer that no route names")
 
     definition.skip_extensions(root, "cors", "endpoint-configuration", "importexport-version")
     values = definition.finish(
-        CorsConfiguration=get_or_unknown(lambda: select_fields(as_map(root.get(f"{EXTENSION}cors")), *_CORS)),
+        CorsConfiguration=get_or_unknown(
+            lambda: select_fields(as_map(root.get(f"{EXTENSION_PREFIX}cors")), *_CORS)
+        ),
         DefinedAuthorizers=authorizers,
         DefinedRoutes=routes,
         Description=definition.get_info("description"),
@@ -130,7 +132,9 @@ def _read_route(read: ChildRead, route: Properties) -> dict[str, Any]:
 
     for integration in read.fetch(_LIST_INTEGRATIONS):
         if route["Target"] == f"integrations/{integration['IntegrationId']}":
-            result["Integration"] = convert_integration(_to_definition_format(integration), _INTEGRATION)
+            result["Integration"] = convert_integration(
+                _to_definition_format(integration), _INTEGRATION_DEFAULTS
+            )
     return result
 
 

@@ -8,11 +8,7 @@ from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.controllers import Controller
-from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.controllers import get_setting
-from driftwarden.resources.spec.versions import is_later_version
+from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (
@@ -25,6 +21,7 @@ from driftwarden.resources.spec.siblings import (
 )
 from driftwarden.resources.spec.sources import RECORDED
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.versions import is_later_version
 
 _CODEDEPLOY_HOOK_PREFIX: Final = "CodeDeploy-managed-automatic-"
 _ECS_DRAINING_HOOK: Final = "ecs-managed-draining-termination-hook"

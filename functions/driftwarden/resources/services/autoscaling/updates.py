@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import Properties
 from driftwarden.resources.spec.protocols import ResourceUpdate
 
 
@@ -32,14 +33,17 @@ ATTACHMENT_SUFFIXES: Final = {
 
 def update_attachments(update: ResourceUpdate) -> None:
     """Attach before detaching, so that traffic is not interrupted."""
-    for verb, source, other in (
-        ("Attach", update.desired, update.live),
-        ("Detach", update.live, update.desired),
-    ):
-        for name, suffix in ATTACHMENT_SUFFIXES.items():
-            items = [item for item in source.get(name) or () if item not in (other.get(name) or ())]
-            if items and update.differs(name):
-                update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, name: items})
+    _send_attachments(update, "Attach", listed_in=update.desired, missing_from=update.live)
+    _send_attachments(update, "Detach", listed_in=update.live, missing_from=update.desired)
+
+
+def _send_attachments(
+    update: ResourceUpdate, verb: str, *, listed_in: Properties, missing_from: Properties
+) -> None:
+    for name, suffix in ATTACHMENT_SUFFIXES.items():
+        items = [item for item in listed_in.get(name) or () if item not in (missing_from.get(name) or ())]
+        if items and update.differs(name):
+            update.call(f"{verb}{suffix}", {"AutoScalingGroupName": update.id, name: items})
 
 
 def update_metrics(update: ResourceUpdate) -> None:

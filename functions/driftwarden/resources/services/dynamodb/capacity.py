@@ -26,7 +26,6 @@ from driftwarden.resources.spec.protocols import ResourceUpdate
 _PROVISIONED: Final = "PROVISIONED"
 _CAPACITY_UNITS: Final = "ProvisionedThroughput"
 _ON_DEMAND_LIMITS: Final = "OnDemandThroughput"
-_THROUGHPUTS: Final = (_CAPACITY_UNITS, _ON_DEMAND_LIMITS, "WarmThroughput")
 _API_NOTES: Final = "the API notes of the ACK DynamoDB controller"
 
 serialize_limits: Final = build_limits_serializer("MaxReadRequestUnits", "MaxWriteRequestUnits")
@@ -47,10 +46,10 @@ def update_billing_mode(update: ResourceUpdate) -> None:
     if not units:
         raise UpdateFailed("the expected values have no provisioned capacity for the table")
 
-    recorded = _get_indexes_by_name(update.desired)
+    desired_indexes = _get_indexes_by_name(update.desired)
     extra = _list_extra_indexes(update)
     index_units = {
-        name: _get_capacity_units(recorded.get(name, {}))
+        name: _get_capacity_units(desired_indexes.get(name, {}))
         for name in _get_indexes_by_name(update.live)
         if name not in extra
     }
@@ -145,33 +144,35 @@ def _create_index(update: ResourceUpdate, desired: Index, present: list[Index]) 
 
 
 def _update_index(update: ResourceUpdate, desired: Index, live: Index) -> None:
-    """Revert each throughput setting that differs, and then Contributor Insights.
-
-    On-demand limits are sent only for an on-demand table, and are removed if none are expected. Capacity
-    units are sent only if the table stays provisioned. Units and warm throughput are never removed.
-    """
-    for name in _THROUGHPUTS:
-        value = desired.get(name)
-        if name == _ON_DEMAND_LIMITS and value != live.get(name):
-            if _get_desired_mode(update) == _PROVISIONED:
-                continue
-            value = serialize_limits(value or {})
-        if not value or value == live.get(name):
-            continue
-        if name == _CAPACITY_UNITS and not _stays_provisioned(update):
-            continue
-        index_update = {"IndexName": desired["IndexName"], name: value}
-        update_table(update, GlobalSecondaryIndexUpdates=[{"Update": index_update}])
+    """Revert each throughput setting that differs, and then Contributor Insights."""
+    for name, value in _select_index_throughput(update, desired, live).items():
+        if value and value != live.get(name):
+            index_update = {"IndexName": desired["IndexName"], name: value}
+            update_table(update, GlobalSecondaryIndexUpdates=[{"Update": index_update}])
 
     insights = desired.get("ContributorInsightsSpecification")
     if insights and insights != live.get("ContributorInsightsSpecification"):
         update_contributor_insights(update, insights, index=desired["IndexName"])
 
 
+def _select_index_throughput(update: ResourceUpdate, desired: Index, live: Index) -> dict[str, Any]:
+    """Return the desired settings that apply in the billing mode. Only on-demand limits can be removed."""
+    settings = {}
+    if _stays_provisioned(update):
+        settings[_CAPACITY_UNITS] = desired.get(_CAPACITY_UNITS)
+
+    limits = desired.get(_ON_DEMAND_LIMITS)
+    if limits != live.get(_ON_DEMAND_LIMITS) and _get_desired_mode(update) != _PROVISIONED:
+        settings[_ON_DEMAND_LIMITS] = serialize_limits(limits or {})
+
+    settings["WarmThroughput"] = desired.get("WarmThroughput")
+    return settings
+
+
 def check_table_not_scaled(update: ResourceUpdate) -> None:
     """Fail if the revert changes table capacity that Application Auto Scaling manages."""
     if _CAPACITY_UNITS in update.drifted and _stays_provisioned(update):
-        _refuse_scaled(update)
+        _refuse_scaled(update, f"table/{update.id}")
 
 
 def check_indexes_not_scaled(update: ResourceUpdate) -> None:
@@ -181,15 +182,14 @@ def check_indexes_not_scaled(update: ResourceUpdate) -> None:
     for name in sorted(desired.keys() & live.keys()):
         units = desired[name].get(_CAPACITY_UNITS)
         if units and units != live[name].get(_CAPACITY_UNITS) and _stays_provisioned(update):
-            _refuse_scaled(update, f"/index/{name}")
+            _refuse_scaled(update, f"table/{update.id}/index/{name}")
 
 
 def _stays_provisioned(update: ResourceUpdate) -> bool:
     return _get_desired_mode(update) == _get_live_mode(update) == _PROVISIONED
 
 
-def _refuse_scaled(update: ResourceUpdate, index_suffix: str = "") -> None:
-    resource = f"table/{update.id}{index_suffix}"
+def _refuse_scaled(update: ResourceUpdate, resource: str) -> None:
     response = update.call_read(
         "DescribeScalableTargets", {"ServiceNamespace": "dynamodb", "ResourceIds": [resource]}
     )
@@ -249,11 +249,3 @@ TABLE_DEPENDENCIES: Final = (
     ),
     follows("BillingMode", paths=("GlobalSecondaryIndexes", "WarmThroughput"), evidence=_API_NOTES),
 )
-
-
-
-
-
-
-
-

@@ -10,12 +10,8 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import ChildRead
-from driftwarden.resources.spec.children import Removal
-from driftwarden.resources.spec.attached_policies import build_policy_collection
-from driftwarden.resources.spec.attached_policies import parse_policy
+from driftwarden.resources.spec.attached_policies import build_policy_collection, parse_policy
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, Removal
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path

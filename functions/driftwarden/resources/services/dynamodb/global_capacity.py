@@ -6,38 +6,52 @@ A template sets write capacity for the whole table, and read capacity for each r
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Literal
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
 
+Direction = Literal["Read", "Write"]
+
 _NO_SCALING = ("ObjectNotFoundException",)
 
 _pick_target_tracking = pick("DisableScaleIn", "ScaleInCooldown", "ScaleOutCooldown", "TargetValue")
+
+
+def is_provisioned(table: Mapping[str, Any]) -> bool:
+    """Return whether DescribeTable names PROVISIONED as the billing mode."""
+    return bool(get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED")
+
+
 def read_index_throughput(
-    context: ResourceRead, index: Mapping[str, Any], direction: str, provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any], direction: Direction
 ) -> dict[str, Any]:
     """Read an index's "Read" or "Write" capacity for the current billing mode."""
-    if provisioned:
+    if is_provisioned(table):
         capacity = read_capacity(context, index, direction)
         return wrap_non_empty(f"{direction}ProvisionedThroughputSettings", capacity)
     units = pick(f"Max{direction}RequestUnits")(index.get("OnDemandThroughput", {}))
     return wrap_non_empty(f"{direction}OnDemandThroughputSettings", units)
+
+
 def wrap_non_empty(name: str, value: Any) -> dict[str, Any]:
+    """Return `{name: value}`, or `{}` for an empty value."""
     if not value:
         return {}
     return {name: value}
+
+
 def read_capacity(
-    context: ResourceRead, table_or_index: Mapping[str, Any], direction: str
+    context: ResourceRead, table_or_index: Mapping[str, Any], direction: Direction
 ) -> dict[str, Any]:
     """Read auto scaling settings, or the current provisioned units if there are none."""
     units: dict[str, Any] = pick(f"{direction}CapacityUnits")(table_or_index.get("ProvisionedThroughput", {}))
-    return (
-        read_auto_scaling(context, direction, table_or_index.get("IndexName", ""), context.region) or units
-    )
-def read_auto_scaling(context: ResourceRead, direction: str, index: str, region: str) -> dict[str, Any]:
+    return read_auto_scaling(context, direction, table_or_index.get("IndexName", ""), context.region) or units
+
+
+def read_auto_scaling(context: ResourceRead, direction: Direction, index: str, region: str) -> dict[str, Any]:
     """Read the scaling of an index, or of the table if `index` is empty.
 
     Return `{}` unless it has both capacity limits and a target tracking policy.
@@ -72,23 +86,27 @@ def read_auto_scaling(context: ResourceRead, direction: str, index: str, region:
 
     scaling = {**limits, "TargetTrackingScalingPolicyConfiguration": tracking}
     return {f"{direction}CapacityAutoScalingSettings": scaling}
+
+
 def _get_or_empty(response: Any, path: str) -> Any:
     result = get_path(response, path)
     if result is ABSENT:
         return {}
     return result
+
+
 def _find_target_tracking(policies: Any) -> Mapping[str, Any]:
     for policy in policies:
         if policy.get("PolicyType") == "TargetTrackingScaling":
             return dict(policy.get("TargetTrackingScalingPolicyConfiguration", {}))
     return {}
-def read_local_capacity(
-    context: ResourceRead, table: Mapping[str, Any], provisioned: bool
-) -> dict[str, Any]:
+
+
+def read_local_capacity(context: ResourceRead, table: Mapping[str, Any]) -> dict[str, Any]:
     """Read the capacity settings that DescribeTable returns only for the stack's region."""
     indexes = []
     for index in table.get("GlobalSecondaryIndexes", ()):
-        if result := read_index_throughput(context, index, "Read", provisioned):
+        if result := read_index_throughput(context, table, index, "Read"):
             indexes.append({**pick("IndexName")(index), **result})
 
     units = pick("MaxReadRequestUnits")(table.get("OnDemandThroughput", {}))

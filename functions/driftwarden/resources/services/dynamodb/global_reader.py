@@ -19,6 +19,7 @@ from driftwarden.resources.services.dynamodb.declared import (
     extract_table_settings,
 )
 from driftwarden.resources.services.dynamodb.global_capacity import (
+    is_provisioned,
     read_auto_scaling,
     read_capacity,
     read_index_throughput,
@@ -44,8 +45,7 @@ def read_global_table(context: ResourceRead) -> Mapping[str, Any]:
     if is_deleted_status(table.get("TableStatus")):
         raise ResourceDeletedError
 
-    provisioned = get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED"
-    replicas = _read_replicas(context, table, provisioned)
+    replicas = _read_replicas(context, table)
 
     properties = pick("TableName", "KeySchema", "AttributeDefinitions")(table)
     # Only a capture has it here. Templates declare it per replica.
@@ -64,50 +64,52 @@ def read_global_table(context: ResourceRead) -> Mapping[str, Any]:
         "WriteOnDemandThroughputSettings": pick("MaxWriteRequestUnits")(table.get("OnDemandThroughput", {})),
         "WriteProvisionedThroughputSettings": {},
     }
-    if provisioned:
+    if is_provisioned(table):
         properties["WriteProvisionedThroughputSettings"] = read_capacity(context, table, "Write")
 
     if indexes := table.get("GlobalSecondaryIndexes"):
-        properties["GlobalSecondaryIndexes"] = [
-            _read_index(context, table, index, provisioned) for index in indexes
-        ]
+        properties["GlobalSecondaryIndexes"] = [_read_index(context, table, index) for index in indexes]
 
     properties["Replicas"] = replicas
     return _drop_absent(properties) | extract_table_settings(table, context.properties)
+
+
 def _drop_absent(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value is not ABSENT}
+
+
 def _convert_encryption(table: Mapping[str, Any]) -> Any:
     """Convert table-level encryption. The KMS key is a replica property."""
     result = settings.convert_encryption(table.get("SSEDescription", {}))
     if result is ABSENT:
         return result
     return pick("SSEEnabled", "SSEType")(result)
-def _read_index(
-    context: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any], provisioned: bool
-) -> dict[str, Any]:
+
+
+def _read_index(context: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any]) -> dict[str, Any]:
     declared = index_by("IndexName", context.properties.get("GlobalSecondaryIndexes"))
     return {
         **extract_read_capacity(table, index, declared.get(index.get("IndexName", ""), {})),
         **settings.key_and_projection(index),
         **wrap_non_empty("WarmThroughput", settings.warm_throughput(index.get("WarmThroughput", {}))),
-        **read_index_throughput(context, index, "Write", provisioned),
+        **read_index_throughput(context, table, index, "Write"),
     }
-def _read_replicas(
-    context: ResourceRead, table: Mapping[str, Any], provisioned: bool
-) -> list[dict[str, Any]]:
+
+
+def _read_replicas(context: ResourceRead, table: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Read all replicas. Add the local one if AWS omits it, unless a capture would omit it too."""
     responses = list(table.get("Replicas") or ())
     include_local = not responses or context.record.observed is None
     if include_local and all(response.get("RegionName") != context.region for response in responses):
         responses.append({"RegionName": context.region})
-    replicas = [
-        _read_replica(context, table, item, provisioned) for item in responses if item.get("RegionName")
-    ]
+    replicas = [_read_replica(context, table, item) for item in responses if item.get("RegionName")]
     local = next((item for item in replicas if item["Region"] == context.region), {})
-    local.update(read_local_capacity(context, table, provisioned))
+    local.update(read_local_capacity(context, table))
     return [complete_replica(context, table, replica) for replica in replicas]
+
+
 def _read_replica(
-    context: ResourceRead, table: Mapping[str, Any], response: Mapping[str, Any], provisioned: bool
+    context: ResourceRead, table: Mapping[str, Any], response: Mapping[str, Any]
 ) -> dict[str, Any]:
     region = response["RegionName"]
     backups = "ContinuousBackupsDescription.PointInTimeRecoveryDescription"
@@ -129,10 +131,12 @@ def _read_replica(
         ),
         "Tags": _read_tags(context, table, region),
     }
-    if provisioned:
+    if is_provisioned(table):
         scaling = read_auto_scaling(context, "Read", index="", region=region)
         replica["ReadProvisionedThroughputSettings"] = scaling or ABSENT
     return _drop_absent(replica)
+
+
 def _read_setting(
     context: ResourceRead, operation: str, path: str, convert: Callable[[Any], Any], region: str
 ) -> Any:
@@ -143,6 +147,8 @@ def _read_setting(
     if result is ABSENT:
         return ABSENT
     return convert(result)
+
+
 def _read_tags(context: ResourceRead, table: Mapping[str, Any], region: str) -> list[dict[str, str]]:
     """Read a replica's tags. Not-found errors are tolerated only outside the stack's region."""
     arn = build_replica_arn(table, region)

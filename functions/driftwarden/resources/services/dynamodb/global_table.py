@@ -39,14 +39,6 @@ def _to_captured_replicas(declared: list[dict[str, Any]], captured: list[dict[st
     return declared
 
 
-
-
-
-
-
-
-
-
 _REPLICAS = CustomWrite(
     replicas.update_replicas,
     (

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.resources.services.dynamodb.warm_throughput import resolve_index_warm_throughput, resolve_warm_throughput
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.dynamodb import capacity, changes, settings
@@ -15,6 +14,10 @@ from driftwarden.resources.services.dynamodb.declared import (
     INSIGHTS,
     read_index_insights,
     read_stream_settings,
+)
+from driftwarden.resources.services.dynamodb.warm_throughput import (
+    resolve_index_warm_throughput,
+    resolve_warm_throughput,
 )
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import KeyedList

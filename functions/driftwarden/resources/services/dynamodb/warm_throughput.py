@@ -15,6 +15,8 @@ from driftwarden.resources.spec.siblings import list_or_empty
 def resolve_warm_throughput(value: ControlledValue) -> Any:
     """Return the expected warm throughput, allowing for the increases that DynamoDB makes with traffic."""
     return _raise_units(value.expected, value.actual, _get_fixed_capacity(value, value.live))
+
+
 def resolve_index_warm_throughput(value: ControlledValue) -> Any:
     """Apply `resolve_warm_throughput` to each index in a list."""
     if not isinstance(value.expected, list):
@@ -33,6 +35,8 @@ def resolve_index_warm_throughput(value: ControlledValue) -> Any:
         return {**index, "WarmThroughput": _raise_units(expected, actual, capacity)}
 
     return [resolve(index) for index in value.expected]
+
+
 def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
     """Return the provisioned throughput of a live table or index, or ABSENT if traffic can exceed it."""
     targets = value.stack.find_by_type("AWS::ApplicationAutoScaling::ScalableTarget")
@@ -42,6 +46,8 @@ def _get_fixed_capacity(value: ControlledValue, live: Any) -> Any:
     if is_scaled or "ProvisionedThroughput" not in value.record.properties:
         return ABSENT
     return get_path(live, "ProvisionedThroughput")
+
+
 def _raise_units(expected: Any, actual: Any, capacity: Any) -> Any:
     """Raise each expected number of units to the live one, unless that exceeds the fixed `capacity`.
 

@@ -66,16 +66,17 @@ def _build_destination_reader(name: str) -> Callable[[ResourceRead], Any]:
     return read
 
 
-def _build_gateway_filter(endpoint: bool) -> Callable[[Any], Any]:
-    """Separate gateways from VPC endpoints, which EC2 also returns as `GatewayId`."""
+def _keep_endpoint_id(gateway_id: str) -> Any:
+    """EC2 returns both gateways and VPC endpoints as `GatewayId`."""
+    if gateway_id.startswith("vpce-"):
+        return gateway_id
+    return ABSENT
 
-    def convert(gateway_id: str) -> Any:
-        is_endpoint = gateway_id.startswith("vpce-")
-        if is_endpoint == endpoint:
-            return gateway_id
+
+def _drop_endpoint_id(gateway_id: str) -> Any:
+    if gateway_id.startswith("vpce-"):
         return ABSENT
-
-    return convert
+    return gateway_id
 
 
 _TARGETS: Final = (
@@ -179,7 +180,7 @@ ROUTE = ResourceType(
         "DestinationIpv6CidrBlock": Prop(read=_build_destination_reader("DestinationIpv6CidrBlock")),
         "DestinationPrefixListId": Prop(read=_build_destination_reader("DestinationPrefixListId")),
         "EgressOnlyInternetGatewayId": _TARGET,
-        "GatewayId": Prop(_build_gateway_filter(endpoint=False), write=_REPLACE, warn=_REROUTE_WARNING),
+        "GatewayId": Prop(_drop_endpoint_id, write=_REPLACE, warn=_REROUTE_WARNING),
         "InstanceId": _TARGET,
         "LocalGatewayId": _TARGET,
         "NatGatewayId": _TARGET,
@@ -188,7 +189,7 @@ ROUTE = ResourceType(
         "RouteTableId": Prop(response_path="id.0"),
         "TransitGatewayId": _TARGET,
         "VpcEndpointId": Prop(
-            _build_gateway_filter(endpoint=True),
+            _keep_endpoint_id,
             response_path="GatewayId",
             write=_REPLACE,
             warn=_REROUTE_WARNING,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
@@ -12,7 +12,7 @@ from driftwarden.resources.services.ec2.security_group_ids import GROUP_ATTRIBUT
 from driftwarden.resources.services.ec2.security_group_rules import (
     ANY_PORT,
     DESTINATIONS,
-    DIRECTIONS,
+    PEER_FIELDS_BY_DIRECTION,
     SOURCES,
     WITH_PORTS,
     Rule,
@@ -86,19 +86,28 @@ def _allows_all(rule: Mapping[str, Any]) -> bool:
     return fields == {"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
 
 
-_VERBS: Final = ("AuthorizeSecurityGroup", "UpdateSecurityGroupRuleDescriptions", "RevokeSecurityGroup")
-"""The operations for missing, reworded and extra rules. The order must match the result of `_diff_rules`."""
+class _RuleChanges(NamedTuple):
+    missing: list[Rule]
+    with_other_description: list[Rule]
+    extra: list[Rule]
 
 
-def _set_rules(name: str, update: ResourceUpdate) -> None:
+def _set_rules(direction: str, update: ResourceUpdate) -> None:
     """Apply the rule difference, authorizing before revoking so that connections are not interrupted."""
+    name = f"SecurityGroup{direction}"
     if name not in update.desired:
         raise UpdateFailed(f"the expected values have no {name}, so the rules to keep are unknown")
-    direction, peers = DIRECTIONS[name]
-    for verb, rules in zip(_VERBS, _diff_rules(update, name), strict=True):
+
+    def send(operation: str, rules: list[Rule]) -> None:
         for rule in rules:
-            request = {"GroupId": update.id, "IpPermissions": [build_permission(rule, peers)]}
-            update.call(f"{verb}{direction}", request, already_applied_codes=_ALREADY_APPLIED_CODES)
+            permission = build_permission(rule, PEER_FIELDS_BY_DIRECTION[direction])
+            request = {"GroupId": update.id, "IpPermissions": [permission]}
+            update.call(operation, request, already_applied_codes=_ALREADY_APPLIED_CODES)
+
+    changes = _diff_rules(update, name)
+    send(f"AuthorizeSecurityGroup{direction}", changes.missing)
+    send(f"UpdateSecurityGroupRuleDescriptions{direction}", changes.with_other_description)
+    send(f"RevokeSecurityGroup{direction}", changes.extra)
 
 
 _ALREADY_APPLIED_CODES: Final = ("InvalidPermission.Duplicate", "InvalidPermission.NotFound")
@@ -123,8 +132,7 @@ def _index_rules(rules: Iterable[Rule]) -> dict[frozenset[tuple[str, str]], Rule
     return {drop_non_identifying(build_rule_key(rule)): rule for rule in rules}
 
 
-def _diff_rules(update: ResourceUpdate, name: str) -> tuple[list[Rule], list[Rule], list[Rule]]:
-    """Return (missing rules, rules with a changed description, extra rules)."""
+def _diff_rules(update: ResourceUpdate, name: str) -> _RuleChanges:
     desired = _index_rules(update.desired.get(name) or ())
     live = _index_rules(update.live.get(name) or ())
 
@@ -137,7 +145,7 @@ def _diff_rules(update: ResourceUpdate, name: str) -> tuple[list[Rule], list[Rul
             reworded.append(rule)
 
     extra = [rule for key, rule in live.items() if key not in desired]
-    return missing, reworded, extra
+    return _RuleChanges(missing, reworded, extra)
 
 
 def _revokes(desired: Any, live: Any) -> bool:
@@ -167,14 +175,17 @@ TO_PORT: Final = Prop(
 )
 
 
-def _build_rules_write(name: str) -> CustomWrite:
-    direction, _ = DIRECTIONS[name]
-    operations = tuple(verb + direction for verb in _VERBS)
-    return CustomWrite(partial(_set_rules, name), operations, check=_check_egress_remains)
+def _build_rules_write(direction: str) -> CustomWrite:
+    operations = (
+        f"AuthorizeSecurityGroup{direction}",
+        f"UpdateSecurityGroupRuleDescriptions{direction}",
+        f"RevokeSecurityGroup{direction}",
+    )
+    return CustomWrite(partial(_set_rules, direction), operations, check=_check_egress_remains)
 
 
-_INGRESS_RULES = _build_rules_write("SecurityGroupIngress")
-_EGRESS_RULES = _build_rules_write("SecurityGroupEgress")
+_INGRESS_RULES = _build_rules_write("Ingress")
+_EGRESS_RULES = _build_rules_write("Egress")
 
 
 GROUP_BATCH: Final = build_id_batch("SecurityGroups", "GroupId", "group-id", "{id.0}")
@@ -230,7 +241,7 @@ SECURITY_GROUP = ResourceType(
         "Tags": Prop(lambda tags: non_empty()(tag_list(tags)), write=TAGS),
         "VpcId": Prop(),
     },
-    to_capture_format=dict.fromkeys(DIRECTIONS, _split_declared_rules),
+    to_capture_format=dict.fromkeys(("SecurityGroupIngress", "SecurityGroupEgress"), _split_declared_rules),
     writes=(_INGRESS_RULES, _EGRESS_RULES, TAGS),
     update_handler=UpdateHandler(
         not_resent=("SecurityGroupIngress.*.SourceSecurityGroupName",),

@@ -8,32 +8,32 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.resources.spec.networks import normalize_cidr
-from driftwarden.resources.spec.networks import normalize_ip_protocol
+from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 
 WITH_PORTS: Final = frozenset({"tcp", "udp", "icmp", "icmpv6"})
 _CIDRS: Final = frozenset({"CidrIp", "CidrIpv6"})
 ANY_PORT: Final = frozenset({("FromPort", "-1"), ("ToPort", "-1")})
 
 Rule = dict[str, Any]
-Sources = tuple[tuple[str, Mapping[str, str]], ...]
+PeerFields = Mapping[str, Mapping[str, str]]
 """Each list of an EC2 permission, with the rule property for each field of its elements."""
 
-SOURCES: Final[Sources] = (
-    ("IpRanges", {"CidrIp": "CidrIp"}),
-    ("Ipv6Ranges", {"CidrIpv6": "CidrIpv6"}),
-    ("UserIdGroupPairs", {"GroupId": "SourceSecurityGroupId", "UserId": "SourceSecurityGroupOwnerId"}),
-    ("PrefixListIds", {"PrefixListId": "SourcePrefixListId"}),
-)
-DESTINATIONS: Final[Sources] = (
-    *SOURCES[:2],
-    ("UserIdGroupPairs", {"GroupId": "DestinationSecurityGroupId"}),
-    ("PrefixListIds", {"PrefixListId": "DestinationPrefixListId"}),
-)
-DIRECTIONS: Final = {
-    "SecurityGroupIngress": ("Ingress", SOURCES),
-    "SecurityGroupEgress": ("Egress", DESTINATIONS),
+_ADDRESS_RANGES: Final[PeerFields] = {
+    "IpRanges": {"CidrIp": "CidrIp"},
+    "Ipv6Ranges": {"CidrIpv6": "CidrIpv6"},
 }
+SOURCES: Final[PeerFields] = {
+    **_ADDRESS_RANGES,
+    "UserIdGroupPairs": {"GroupId": "SourceSecurityGroupId", "UserId": "SourceSecurityGroupOwnerId"},
+    "PrefixListIds": {"PrefixListId": "SourcePrefixListId"},
+}
+DESTINATIONS: Final[PeerFields] = {
+    **_ADDRESS_RANGES,
+    "UserIdGroupPairs": {"GroupId": "DestinationSecurityGroupId"},
+    "PrefixListIds": {"PrefixListId": "DestinationPrefixListId"},
+}
+PEER_FIELDS_BY_DIRECTION: Final = {"Ingress": SOURCES, "Egress": DESTINATIONS}
+
 PEERS: Final = (
     "CidrIp",
     "CidrIpv6",
@@ -45,12 +45,12 @@ PEERS: Final = (
 """The properties that name a rule's peer: its source or destination."""
 
 
-def flatten_permissions(permissions: Iterable[Mapping[str, Any]], peers: Sources) -> Iterator[Rule]:
+def flatten_permissions(permissions: Iterable[Mapping[str, Any]], peers: PeerFields) -> Iterator[Rule]:
     """Yield one rule per source, in `peers` order. A permission without sources yields one rule."""
     for permission in permissions:
         base = pick_present(permission, "IpProtocol", "FromPort", "ToPort")
         rules = []
-        for list_field, fields in peers:
+        for list_field, fields in peers.items():
             for source in permission.get(list_field) or ():
                 peer = {fields[name]: value for name, value in pick_present(source, *fields).items()}
                 rules.append(base | peer | pick_present(source, "Description"))
@@ -103,11 +103,11 @@ def split_by_peer(rule: Mapping[str, Any]) -> list[Rule]:
     return [shared | {name: rule[name]} for name in PEERS if rule.get(name)] or [dict(rule)]
 
 
-def build_permission(rule: Mapping[str, Any], peers: Sources) -> dict[str, Any]:
+def build_permission(rule: Mapping[str, Any], peers: PeerFields) -> dict[str, Any]:
     """Convert a rule to an IpPermission."""
     result: dict[str, Any] = {"IpProtocol": str(rule.get("IpProtocol", "-1"))}
     result |= {name: int(rule[name]) for name in ("FromPort", "ToPort") if rule.get(name) is not None}
-    for list_field, fields in peers:
+    for list_field, fields in peers.items():
         source = {
             api_name: rule[property_name]
             for api_name, property_name in fields.items()
@@ -122,18 +122,6 @@ NON_IDENTIFYING_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOw
 """Fields ignored when matching rules. EC2 returns an owner id that most templates omit."""
 
 
-
-
-
-
-
-
-
-
 def drop_non_identifying(identity: frozenset[tuple[str, str]]) -> frozenset[tuple[str, str]]:
+    """Reduce a result of `build_rule_key` to the protocol, ports and peer."""
     return frozenset((name, value) for name, value in identity if name not in NON_IDENTIFYING_FIELDS)
-
-
-
-
-

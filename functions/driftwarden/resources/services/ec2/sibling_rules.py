@@ -13,7 +13,7 @@ from typing import Any, Final
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.services.ec2.security_group_rules import (
-    DIRECTIONS,
+    PEER_FIELDS_BY_DIRECTION,
     PEERS,
     build_rule_key,
     flatten_permissions,
@@ -74,7 +74,7 @@ def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
     """Build a finder for the `Ingress` or `Egress` rules that other resources add to a group."""
 
     def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
-        _, peers = DIRECTIONS[f"SecurityGroup{kind}"]
+        peers = PEER_FIELDS_BY_DIRECTION[kind]
         declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
         declarations += [call.request for call in find_sdk_calls(stack, f"AuthorizeSecurityGroup{kind}")]
         for declared in (*declarations, *find_emr_rules(kind, stack)):

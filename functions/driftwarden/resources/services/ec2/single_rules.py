@@ -105,7 +105,9 @@ def _match_recorded_rule(rules: list[Rule], recorded: Mapping[str, Any]) -> Any:
     return ABSENT
 
 
-_SOURCE_NAMES: Final = frozenset(property_name for _, fields in SOURCES for property_name in fields.values())
+_SOURCE_NAMES: Final = frozenset(
+    property_name for fields in SOURCES.values() for property_name in fields.values()
+)
 _RULE_FIELDS: Final = ("IpProtocol", "FromPort", "ToPort", "Description", *sorted(_SOURCE_NAMES))
 
 _UPDATE_DESCRIPTION = Write(

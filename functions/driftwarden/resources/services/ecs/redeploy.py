@@ -15,17 +15,9 @@ from driftwarden.resources.spec.siblings import (
 
 def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[tuple[str, ...]]:
     """Yield the AWS CLI arguments that replace the tasks. The operator fills in the upper-case words."""
-    # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
-    *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
-    *prefix, name = service.split("/")
-    if len(prefix) > 1:  # The ARN ends with `service/CLUSTER/NAME`.
-        cluster = prefix[1]
-    elif clusters:
-        cluster = clusters[0]
-    else:
-        cluster = get_text(record, "Cluster", "default")
+    cluster, service = _get_cluster_and_service(record)
+    target = ("--cluster", cluster, "--service", service)
 
-    target = ("--cluster", cluster, "--service", name)
     controller = get_value(record.properties, ("DeploymentController", "Type"))
     if controller == "CODE_DEPLOY":
         yield "ecs", "deploy", *target, "--task-definition", "TASK_FILE", "--codedeploy-appspec", "APPSPEC"
@@ -33,6 +25,18 @@ def _list_deploy_commands(record: ResourceState, _: SiblingLookup) -> Iterator[t
         yield "ecs", "create-task-set", *target, "--task-definition", "TASK_DEFINITION"
     else:
         yield "ecs", "update-service", *target, "--force-new-deployment"
+
+
+def _get_cluster_and_service(record: ResourceState) -> tuple[str, str]:
+    """Take the cluster from the service's ARN, else from a composite id, else from the template."""
+    # Cloud Control puts the service ARN first, and cdkd's composite id puts it last.
+    *clusters, service = sorted(record.physical_id.split("|"), key=lambda part: ":service/" in part)
+    *prefix, name = service.split("/")
+    if len(prefix) > 1:  # The ARN ends with `service/CLUSTER/NAME`.
+        return prefix[1], name
+    if clusters:
+        return clusters[0], name
+    return get_text(record, "Cluster", "default"), name
 
 
 REPLACE_TASKS: Final = FollowUp(

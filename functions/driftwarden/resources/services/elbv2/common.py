@@ -8,8 +8,8 @@ from typing import Any, Final
 from driftwarden.resources.spec import tagging_api
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.converters import pick
-from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.writes import ListWrite, TagWrite
 
 _MAX_ARNS: Final = 20

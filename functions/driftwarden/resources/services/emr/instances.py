@@ -1,14 +1,9 @@
-"""Read the instance groups and fleets of an EMR cluster.
-
-`kind` is "InstanceGroup" or "InstanceFleet", from which field names such as `CoreInstanceGroup` are built. An
-entry is one group or fleet as EMR lists it, and `declared` is its counterpart in the template. Uncaptured
-fields are those that cdkd does not record after a deploy, so only the template gives them an expected value.
-"""
+"""Read the instance groups and fleets of an EMR cluster. `declared` is the matching part of the template."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.resources.spec.converters import (
@@ -19,6 +14,9 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.writes import as_is
+
+GroupOrFleet = Literal["InstanceGroup", "InstanceFleet"]
+"""The part that field names such as `CoreInstanceGroup` and `InstanceFleetType` share."""
 
 _PLACEMENT: Final = pick(
     "Ec2KeyName",
@@ -69,14 +67,15 @@ def _build_field_reader(field: str, convert: ConvertFunction) -> Callable[[Mappi
 def _convert_ebs_configuration(response: Mapping[str, Any], declared: Collection[str]) -> dict[str, Any]:
     """Group identical volumes. Only declared fields are kept, since EMR adds default volumes."""
     volumes = [volume.get("VolumeSpecification") for volume in response.get("EbsBlockDevices") or ()]
-    kinds = []
+    distinct = []
     for volume in volumes:
-        if volume and volume not in kinds:
-            kinds.append(volume)
+        if volume and volume not in distinct:
+            distinct.append(volume)
 
     fields = {
         "EbsBlockDeviceConfigs": [
-            {"VolumeSpecification": kind, "VolumesPerInstance": volumes.count(kind)} for kind in kinds
+            {"VolumeSpecification": volume, "VolumesPerInstance": volumes.count(volume)}
+            for volume in distinct
         ],
         "EbsOptimized": response.get("EbsOptimized", False),
     }
@@ -106,7 +105,7 @@ def _convert_instance_types(fleet: Mapping[str, Any], declared: Iterable[Mapping
     return configs or None
 
 
-_UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
+_READERS_IF_DECLARED: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any], Any], Any]]]] = {
     "InstanceGroup": {
         "AutoScalingPolicy": _build_field_reader("AutoScalingPolicy", pick("Constraints", "Rules")),
         "Configurations": _build_field_reader("Configurations", map_items(convert_configuration)),
@@ -118,11 +117,11 @@ _UNCAPTURED_READERS: Final[Mapping[str, Mapping[str, Callable[[Mapping[str, Any]
         "ResizeSpecifications": _build_field_reader("ResizeSpecifications", as_is),
     },
 }
-"""Readers for fields that cdkd does not capture. They run only if the template declares the field."""
+"""cdkd does not record these fields after a deploy, so only a template gives them an expected value."""
 
 
 def _group_by_role(
-    entries: list[dict[str, Any]], kind: str, convert: ConvertFunction, declared: Mapping[str, Any]
+    entries: list[dict[str, Any]], kind: GroupOrFleet, convert: ConvertFunction, declared: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Arrange instance groups or fleets under CloudFormation's Master, Core and Task properties."""
     result: dict[str, Any] = {}
@@ -130,12 +129,12 @@ def _group_by_role(
         role = entry.get(f"{kind}Type")
         if role in ("MASTER", "CORE"):
             name = f"{role.capitalize()}{kind}"
-            result[name] = convert(entry) | _read_uncaptured_fields(entry, kind, declared.get(name, {}))
+            result[name] = convert(entry) | _read_declared_fields(entry, kind, declared.get(name, {}))
         elif role == "TASK":
             name = f"Task{kind}s"
             same = (item for item in declared.get(name, ()) if item.get("Name") == entry.get("Name"))
-            uncaptured = _read_uncaptured_fields(entry, kind, next(same, {}))
-            result.setdefault(name, []).append(convert(entry) | uncaptured)
+            declared_fields = _read_declared_fields(entry, kind, next(same, {}))
+            result.setdefault(name, []).append(convert(entry) | declared_fields)
     return result
 
 
@@ -150,12 +149,12 @@ def _restore_cluster_placeholder(response: Any, cluster: str) -> Any:
     return map_leaves(response, restore)
 
 
-def _read_uncaptured_fields(
-    entry: Mapping[str, Any], kind: str, declared: Mapping[str, Any]
+def _read_declared_fields(
+    entry: Mapping[str, Any], kind: GroupOrFleet, declared: Mapping[str, Any]
 ) -> dict[str, Any]:
     return {
         name: read(entry, declared[name])
-        for name, read in _UNCAPTURED_READERS[kind].items()
+        for name, read in _READERS_IF_DECLARED[kind].items()
         if name in declared
     }
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.resources.services.emr.instances import GroupOrFleet
 from driftwarden.resources.spec.protocols import ResourceUpdate
 
 CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
@@ -13,10 +15,10 @@ CAPACITIES: Final = ("TargetOnDemandCapacity", "TargetSpotCapacity")
 def resize(update: ResourceUpdate) -> None:
     """Restore the size of each instance group and fleet, unless a scaling policy controls it."""
     groups = _find_changed_sizes(
-        update, "InstanceGroup", update.get("groups", []), InstanceCount="RequestedInstanceCount"
+        update, "InstanceGroup", update.get("groups", []), {"InstanceCount": "RequestedInstanceCount"}
     )
     fleets = _find_changed_sizes(
-        update, "InstanceFleet", update.get("fleets", []), **{name: name for name in CAPACITIES}
+        update, "InstanceFleet", update.get("fleets", []), {name: name for name in CAPACITIES}
     )
     if not groups and not fleets:
         return
@@ -33,7 +35,7 @@ def resize(update: ResourceUpdate) -> None:
 
 
 def _find_changed_sizes(
-    update: ResourceUpdate, kind: str, entries: list[dict[str, Any]], **fields: str
+    update: ResourceUpdate, kind: GroupOrFleet, entries: list[dict[str, Any]], fields: Mapping[str, str]
 ) -> list[dict[str, Any]]:
     """Return the baseline sizes of resized groups or fleets. Task nodes are matched by name.
 

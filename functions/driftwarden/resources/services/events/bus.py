@@ -7,12 +7,8 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.events.rule import NOT_FOUND_CODES
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.children import Removal
-from driftwarden.resources.spec.children import list_call
 from driftwarden.resources.spec.attached_policies import parse_statements
+from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import (
     json_document,

@@ -36,9 +36,14 @@ def _set_document(update: ResourceUpdate) -> None:
     )
 
 
-def _build_attach_write(kind: str) -> ListWrite:
+def _build_attach_write(principal_type: str) -> ListWrite:
     """Build an attach-only write, since principals outside the stack may use the policy too."""
-    return ListWrite(f"Attach{kind}Policy", remove="", params={"PolicyArn": "{id}"}, add_path=f"{kind}Name")
+    return ListWrite(
+        f"Attach{principal_type}Policy",
+        remove="",
+        params={"PolicyArn": "{id}"},
+        add_path=f"{principal_type}Name",
+    )
 
 
 _ATTACHED_ELSEWHERE: Final = RevertWarning(
@@ -53,15 +58,15 @@ _USERS = _build_attach_write("User")
 _TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
 
-def _build_principals_prop(kind: str, write: AnyWrite, *, evidence: str) -> Prop:
+def _build_principals_prop(principal_type: str, write: AnyWrite, *, evidence: str) -> Prop:
     """Build the property that lists the groups, roles or users that a managed policy is attached to."""
     return Prop(
-        pluck(f"{kind}Name"),
-        response_path=f"entities.Policy{kind}s",
+        pluck(f"{principal_type}Name"),
+        response_path=f"entities.Policy{principal_type}s",
         kind=ComparisonKind.AT_LEAST,
         write=write,
         refuse=_ATTACHED_ELSEWHERE,
-        owned_by=build_attachment_finder(kind),
+        owned_by=build_attachment_finder(principal_type),
         detachable=True,
         element_key=get_element_name,
         evidence=evidence,

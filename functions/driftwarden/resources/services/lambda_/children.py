@@ -10,14 +10,16 @@ from typing import Any, Final
 
 from driftwarden.core.model import ResourceState, SeverityLevel
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.resources.spec.children import AccountListing
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import ChildRead
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import Removal
-from driftwarden.resources.spec.children import list_call
 from driftwarden.resources.spec.attached_policies import parse_statements
+from driftwarden.resources.spec.children import (
+    AccountListing,
+    Child,
+    ChildCollection,
+    ChildRead,
+    DeclaredBy,
+    Removal,
+    list_call,
+)
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template

@@ -7,12 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import chain
-from driftwarden.resources.spec.converters import convert_fields
-from driftwarden.resources.spec.converters import rename_fields
-from driftwarden.resources.spec.sorting import sort_by
-from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.converters import tag_map
+from driftwarden.resources.spec.converters import chain, convert_fields, rename_fields, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.iam_actions import (
     KEY_USE,
@@ -20,6 +15,7 @@ from driftwarden.resources.spec.iam_actions import (
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType

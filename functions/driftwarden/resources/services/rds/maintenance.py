@@ -14,14 +14,12 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.controllers import get_setting
-from driftwarden.resources.spec.versions import is_automatic_upgrade
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.sources import BUG_REPORT, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.versions import is_automatic_upgrade
 
 _CLUSTER_ARN: Final = re.compile(r"arn:[^:]+:rds:(?P<region>[^:]+):[^:]+:cluster:(?P<name>.+)")
 

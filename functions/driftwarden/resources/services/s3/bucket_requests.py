@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.s3 import rules
-from driftwarden.resources.services.s3.notifications import TARGETS
+from driftwarden.resources.services.s3.notifications import NOTIFICATION_LISTS
 from driftwarden.resources.spec.converters import ConvertFunction, to_request_value
 from driftwarden.resources.spec.protocols import ResourceUpdate
 
@@ -121,7 +121,7 @@ def build_notifications_request(update: ResourceUpdate, request: dict[str, Any])
     """Build a request with all notification types, since S3 removes omitted ones."""
     desired = update.desired.get("NotificationConfiguration") or {}
     result: dict[str, Any] = {}
-    for name, field, convert in TARGETS:
+    for name, field, convert in NOTIFICATION_LISTS:
         live = update.get(f"notifications.{field}", [])
         entries = list(_serialize_rules(desired.get(name, []), live, convert))
         if entries:

@@ -6,12 +6,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.services.s3.log_delivery import is_log_delivery_statement
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import ChildRead
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import Removal
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.services.backup import is_bucket_selected
 from driftwarden.resources.services.s3.notifications import (
-    TARGETS,
+    NOTIFICATION_LISTS,
     convert_notifications,
 )
 from driftwarden.resources.spec.controllers import ControlledValue
@@ -49,8 +49,15 @@ def _find_declared_configurations(record: ResourceState, stack: SiblingLookup) -
             yield configuration
 
 
-def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
-    """Return one (destination, event, *filters) tuple for each event of a notification."""
+class _Trigger(NamedTuple):
+    """One event of a notification. One notification with two events equals two with one event each."""
+
+    destination: str
+    event: str
+    key_filters: tuple[str, ...]
+
+
+def _list_triggers(entry: Any) -> set[_Trigger]:
     if not isinstance(entry, Mapping):
         return set()
 
@@ -63,7 +70,7 @@ def _list_triggers(entry: Any) -> set[tuple[str, ...]]:
 
     destination = entry.get("Function") or entry.get("Queue") or entry.get("Topic")
     events = get_list(entry, "Events") or [entry.get("Event")]
-    return {(str(destination), str(event), *sorted(filters)) for event in events}
+    return {_Trigger(str(destination), str(event), tuple(sorted(filters))) for event in events}
 
 
 def _is_unresolved(entry: Any) -> bool:
@@ -122,26 +129,42 @@ def resolve_custom_notifications(value: ControlledValue) -> Any:
         if expected in (ABSENT, {}) and _is_intact(declared, value.actual):
             continue  # Without a baseline, other notifications are undeclared values rather than drift.
 
-        is_managed = str(custom.get("Managed")).lower() == "true"
-        expected = dict(mapping_or_empty(expected))
-
-        is_event_bridge_off = get_path(value.actual, _EVENT_BRIDGE_FLAG) is not True
-        if get_path(declared, _EVENT_BRIDGE_FLAG) or (is_managed and is_event_bridge_off):
-            expected["EventBridgeConfiguration"] = declared["EventBridgeConfiguration"]
-
-        for name, _, _ in TARGETS:
-            baseline = get_list(expected, name)
-            live = get_list(value.actual, name)
-            kept = [entry for entry in baseline if entry in live or not is_managed]
-            if baseline or name in declared:
-                expected[name] = _merge_entries(kept, declared.get(name, []), live)
+        if str(custom.get("Managed")).lower() == "true":
+            expected = _drop_replaced(mapping_or_empty(expected), value.actual)
+        expected = _add_declared(mapping_or_empty(expected), declared, value.actual)
     return expected
+
+
+def _drop_replaced(baseline: Properties, actual: Any) -> dict[str, Any]:
+    """Return the baseline without the notifications that the bucket no longer has."""
+    result = dict(baseline)
+    if get_path(actual, _EVENT_BRIDGE_FLAG) is not True:
+        result["EventBridgeConfiguration"] = {"EventBridgeEnabled": False}
+
+    for target in NOTIFICATION_LISTS:
+        name = target.property_name
+        if entries := get_list(baseline, name):
+            result[name] = [entry for entry in entries if entry in get_list(actual, name)]
+    return result
+
+
+def _add_declared(baseline: Properties, declared: Properties, actual: Any) -> dict[str, Any]:
+    """Return the baseline with the notifications of one custom resource."""
+    result = dict(baseline)
+    if get_path(declared, _EVENT_BRIDGE_FLAG):
+        result["EventBridgeConfiguration"] = declared["EventBridgeConfiguration"]
+
+    for target in NOTIFICATION_LISTS:
+        name = target.property_name
+        if name in declared:
+            result[name] = _merge_entries(get_list(baseline, name), declared[name], get_list(actual, name))
+    return result
 
 
 def _is_intact(declared: Mapping[str, Any], actual: Any) -> bool:
     """Return whether the bucket still has all declared notifications."""
-    wanted: set[tuple[str, ...]] = set()
-    live: set[tuple[str, ...]] = set()
+    wanted: set[_Trigger] = set()
+    live: set[_Trigger] = set()
     for name in declared:
         for entry in get_list(declared, name):
             wanted |= _list_triggers(entry)
@@ -170,5 +193,5 @@ def _merge_entries(baseline: list[Any], declared: list[Any], live: list[Any]) ->
         merged += [entry for entry in covered if entry not in merged]
         if not _is_unresolved(item):
             fields = {key: field for key, field in item.items() if key not in ("Id", "Events")}
-            merged += [{**fields, "Event": event} for _, event, *_ in sorted(missing)]
+            merged += [{**fields, "Event": trigger.event} for trigger in sorted(missing)]
     return merged

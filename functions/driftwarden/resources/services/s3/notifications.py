@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.converters import Converter, map_items, pick, to_request_value
@@ -45,16 +45,27 @@ def _build_entry_converter(target: str, arn: str) -> Converter:
     return Converter(read=read, write=write)
 
 
-TARGETS: Final = (
-    ("TopicConfigurations", "TopicConfigurations", _build_entry_converter("Topic", "TopicArn")),
-    ("QueueConfigurations", "QueueConfigurations", _build_entry_converter("Queue", "QueueArn")),
-    (
+class NotificationList(NamedTuple):
+    """The list of notifications for one kind of destination."""
+
+    property_name: str
+    api_name: str
+    convert_entry: Converter
+
+
+NOTIFICATION_LISTS: Final = (
+    NotificationList(
+        "TopicConfigurations", "TopicConfigurations", _build_entry_converter("Topic", "TopicArn")
+    ),
+    NotificationList(
+        "QueueConfigurations", "QueueConfigurations", _build_entry_converter("Queue", "QueueArn")
+    ),
+    NotificationList(
         "LambdaConfigurations",
         "LambdaFunctionConfigurations",
         _build_entry_converter("Function", "LambdaFunctionArn"),
     ),
 )
-"""Tuples of (CloudFormation property, API field, entry converter)."""
 
 
 def convert_notifications(response: Mapping[str, Any]) -> dict[str, Any]:
@@ -65,7 +76,7 @@ def convert_notifications(response: Mapping[str, Any]) -> dict[str, Any]:
     result: dict[str, Any] = {
         "EventBridgeConfiguration": {"EventBridgeEnabled": "EventBridgeConfiguration" in response}
     }
-    for name, field, convert in TARGETS:
+    for name, field, convert in NOTIFICATION_LISTS:
         if response.get(field):
             result[name] = [convert(entry) for entry in response[field]]
     return result

@@ -7,12 +7,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from driftwarden.resources.spec.children import Child
-from driftwarden.resources.spec.children import ChildCollection
-from driftwarden.resources.spec.children import ChildRead
-from driftwarden.resources.spec.children import DeclaredBy
-from driftwarden.resources.spec.children import Removal
 from driftwarden.resources.spec.attached_policies import build_policy_collection
+from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
