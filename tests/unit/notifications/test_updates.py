@@ -47,6 +47,7 @@ GROUPED: Final = make_sent(grouping="cause")
 CHANGES: Final[dict[str, tuple[FactRecord, str]]] = {
     "unsent": (make_history(OPEN), "new"),
     "sent": (make_history(OPEN, alert=SENT), "unchanged"),
+    "ended before its stack was destroyed": (make_history(RESOLVED, alert=SENT, destroyed_at=NOW), "ended"),
     "open after a recorded end": (make_history(OPEN, alert=make_sent(None)), "new"),
     "without a confirmed value": (make_history(make_finding()), ""),
     "only listed": (make_history(change_finding(OPEN, is_drift=False)), ""),
