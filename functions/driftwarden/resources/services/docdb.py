@@ -1,6 +1,6 @@
 """Amazon DocumentDB."""
 
-from driftwarden.resources.services.rds import maintenance
+from driftwarden.resources.services.rds import global_cluster
 from driftwarden.resources.services.rds.common import (
     MANAGED_PASSWORD,
     build_subnet_group_type,
@@ -59,7 +59,7 @@ DB_CLUSTER = build_cluster_type(
 )
 
 
-GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::DocDB::GlobalCluster")
+GLOBAL_CLUSTER = global_cluster.build_global_cluster_type("AWS::DocDB::GlobalCluster")
 
 
 DB_SUBNET_GROUP = build_subnet_group_type("AWS::DocDB::DBSubnetGroup", "docdb")

@@ -1,6 +1,6 @@
 """Amazon Neptune."""
 
-from driftwarden.resources.services.rds import maintenance
+from driftwarden.resources.services.rds import global_cluster
 from driftwarden.resources.services.rds.common import ROLES, build_subnet_group_type
 from driftwarden.resources.services.rds.docdb_neptune import (
     MODIFY_CLUSTER,
@@ -53,7 +53,7 @@ DB_CLUSTER = build_cluster_type(
     },
 )
 
-GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::Neptune::GlobalCluster")
+GLOBAL_CLUSTER = global_cluster.build_global_cluster_type("AWS::Neptune::GlobalCluster")
 
 
 DB_CLUSTER_PARAMETER_GROUP = ResourceType(name="AWS::Neptune::DBClusterParameterGroup", follow_up=REBOOT)

@@ -13,11 +13,11 @@ from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.dynamodb import settings
 from driftwarden.resources.services.dynamodb.declared import (
-    complete_replica,
     convert_insights,
     extract_read_capacity,
     extract_table_settings,
 )
+from driftwarden.resources.services.dynamodb.declared_replica import complete_replica
 from driftwarden.resources.services.dynamodb.global_capacity import (
     is_provisioned,
     read_auto_scaling,

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import common, maintenance, modify
+from driftwarden.resources.services.rds import common, global_cluster, maintenance, modify
 from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if
+from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
@@ -19,7 +18,6 @@ from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
-from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases
 from driftwarden.resources.spec.writes import CustomWrite, as_is
@@ -188,7 +186,7 @@ DB_CLUSTER = ParentType(
             evidence="CreateDBCluster reference",
         ),
         "GlobalClusterIdentifier": Prop(
-            controlled_by=accept_if(maintenance.is_declared_global_cluster),
+            controlled_by=accept_if(global_cluster.is_declared_global_cluster),
             evidence="CreateGlobalCluster reference",
         ),
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
@@ -211,7 +209,8 @@ DB_CLUSTER = ParentType(
         "PreferredMaintenanceWindow": Prop(write=_MODIFY, refuse=modify.UNSET_REFUSAL),
         "PubliclyAccessible": Prop(),
         "ReplicationSourceIdentifier": Prop(
-            controlled_by=maintenance.resolve_replication_source, evidence="SwitchoverGlobalCluster reference"
+            controlled_by=global_cluster.resolve_replication_source,
+            evidence="SwitchoverGlobalCluster reference",
         ),
         "ScalingConfiguration": Prop(
             drop_empty_result(pick(*_SERVERLESS_V1)),
@@ -250,44 +249,7 @@ DB_CLUSTER = ParentType(
 )
 
 
-GLOBAL_CLUSTER = maintenance.build_global_cluster_type("AWS::RDS::GlobalCluster")
-
-
-_SWITCH_VALUES = {"on": "1", "true": "1", "off": "0", "false": "0"}
-
-
-def _accept_switch_spellings(value: ControlledValue) -> Any:
-    """RDS can return a switch that was set to `ON` as `1`, as cdk-real-drift observed on Aurora MySQL."""
-    if not (isinstance(value.expected, Mapping) and isinstance(value.actual, Mapping)):
-        return value.expected
-    parameters = dict(value.expected)
-    for name, live in value.actual.items():
-        switch = _SWITCH_VALUES.get(str(parameters.get(name)).lower())
-        if switch is not None and switch == str(live):
-            parameters[name] = live
-    return parameters
-
-
-_PARAMETERS = {
-    "Parameters": Prop(
-        never_defaulted=True,
-        controlled_by=_accept_switch_spellings,
-        evidence="DescribeDBParameters reference: the source is user",
-    )
-}
-
-DB_PARAMETER_GROUP = ResourceType(
-    name="AWS::RDS::DBParameterGroup",
-    properties=_PARAMETERS,
-    follow_up=REBOOT,
-)
-
-
-DB_CLUSTER_PARAMETER_GROUP = ResourceType(
-    name="AWS::RDS::DBClusterParameterGroup",
-    properties=_PARAMETERS,
-    follow_up=REBOOT,
-)
+GLOBAL_CLUSTER = global_cluster.build_global_cluster_type("AWS::RDS::GlobalCluster")
 
 
 DB_SUBNET_GROUP = common.build_subnet_group_type("AWS::RDS::DBSubnetGroup", "rds")

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds import common, maintenance, modify
+from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
@@ -108,7 +108,7 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
         ),
         properties={
-            **maintenance.inherit_from_cluster({**_INSTANCE, **properties}),
+            **cluster_members.inherit_from_cluster({**_INSTANCE, **properties}),
             "Tags": Prop(tag_list, response_path="tags", write=tags),
         },
         writes=(MODIFY_INSTANCE_IMMEDIATELY, MODIFY_INSTANCE, tags),

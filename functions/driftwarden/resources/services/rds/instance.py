@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.core.arns import get_arn_region
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.resources.services.rds import common, maintenance, modify
+from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify
 from driftwarden.resources.services.rds.dependencies import INSTANCE_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -309,7 +309,7 @@ DB_INSTANCE = ResourceType(
         "MaxAllocatedStorage",
         "SourceDBClusterIdentifier",
     ),
-    properties=maintenance.inherit_from_cluster(_PROPERTIES),
+    properties=cluster_members.inherit_from_cluster(_PROPERTIES),
     dependencies=INSTANCE_DEPENDENCIES,
     writes=(_MODIFY_IMMEDIATELY, _MODIFY, _LOGS, _TAGS),
     follow_up=REBOOT,

@@ -1,0 +1,68 @@
+"""Derive the expected stage of a REST API deployment from its `StageName` and `StageDescription`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from driftwarden.core.errors import ValueUnavailable
+from driftwarden.core.model import Properties
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.resources.services.apigateway.method_settings import (
+    ALL_METHODS,
+    METHOD_SETTINGS,
+    identify_method_setting,
+)
+from driftwarden.resources.spec.expansion import ExpansionInput
+from driftwarden.resources.spec.follow_ups import find_referrers
+
+
+def drop_unset(fields: Properties) -> dict[str, Any]:
+    """Drop the fields that are None or empty. False and 0 are kept."""
+    return {name: value for name, value in fields.items() if value not in (None, "", [], {})}
+
+
+def _index_by_key(items: Any, key: Callable[[Properties], str]) -> dict[str, Properties]:
+    """Return list elements by key. Raises ValueUnavailable if an element or its key is not known."""
+    if isinstance(items, list) and all(isinstance(item, dict) and not is_hidden(key(item)) for item in items):
+        return {key(item): item for item in items}
+    raise ValueUnavailable("a tag or method setting of StageDescription is masked or unknown")
+
+
+def _expand_method_settings(description: Properties) -> dict[str, Any]:
+    """Return the settings of a `StageDescription` by method. Those at its top level apply to all methods."""
+    entries = _index_by_key(description.get("MethodSettings", []), identify_method_setting)
+    entries[ALL_METHODS] = {**description, **entries.get(ALL_METHODS, {})}
+
+    settings = {}
+    for key, entry in entries.items():
+        settings[key] = drop_unset({name: entry.get(name) for name in METHOD_SETTINGS})
+    return drop_unset(settings)
+
+
+def build_expected_stages(source: ExpansionInput) -> Properties:
+    """Return the expected `DefinedStages`, or `{}` if the stack declares the stage as a resource."""
+    record = source.record
+    declared = source.record.properties
+    name = declared["StageName"]
+    api = str(declared.get("RestApiId"))
+    fields = declared.get("StageDescription") or {}
+    if is_hidden(name) or not isinstance(fields, dict):
+        raise ValueUnavailable("the stage's name or description is a reference, masked or unknown")
+
+    stages = find_referrers(source.stack, "AWS::ApiGateway::Stage", "RestApiId", api)
+    if any(stage.properties.get("StageName") == name for stage in stages):
+        return {}  # That resource is compared instead.
+
+    stage = {key: value for key, value in fields.items() if key not in METHOD_SETTINGS}
+    stage["MethodSettings"] = _expand_method_settings(fields)
+    tags = _index_by_key(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
+    stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
+    if str(fields.get("CacheClusterEnabled")).lower() != "true":
+        stage.pop("CacheClusterSize", None)
+    # A canary deployment leaves the stage on its earlier deployment (CreateDeployment reference), so only
+    # other deployments expect the stage to point to them.
+    if "DeploymentCanarySettings" not in declared:
+        # The physical id is the deployment's id, which may be joined to the API's id with "|".
+        stage["DeploymentId"] = next(part for part in record.physical_id.split("|") if part != api)
+    return {"DefinedStages": {str(name): drop_unset(stage)}}

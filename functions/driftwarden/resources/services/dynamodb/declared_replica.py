@@ -1,0 +1,133 @@
+"""Complete a global table's replica with the settings that are read only if the template declares them.
+
+An example is `ResourcePolicy`. A setting that AWS does not have is None, so that it is still compared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from driftwarden.core.keyed_lists import index_by
+from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.dynamodb.declared import (
+    INSIGHTS,
+    READ_CAPACITY_READERS,
+    Table,
+    build_path_reader,
+    extract_read_capacity,
+    read_index_insights,
+    read_resource_policy,
+    read_stream_settings,
+)
+from driftwarden.resources.services.dynamodb.settings import (
+    NOT_FOUND_CODES,
+)
+from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.responses import InconsistentNotFoundError
+
+_REPLICA_READERS: Final[Mapping[str, Callable[[Table], Any]]] = {
+    "DeletionProtectionEnabled": build_path_reader("DeletionProtectionEnabled"),
+    "DisassociationProtectionEnabled": build_path_reader("DisassociationProtectionEnabled"),
+    "GlobalTableSettingsReplicationMode": build_path_reader("GlobalTableSettingsReplicationMode"),
+    "SSESpecification": build_path_reader("SSEDescription", pick(KMSMasterKeyId="KMSMasterKeyArn")),
+    "TableClass": lambda table: table.get("TableClassSummary", {}).get("TableClass", "STANDARD"),
+}
+_UNCAPTURED_FIELDS: Final = {INSIGHTS: "Mode", "PointInTimeRecoverySpecification": "RecoveryPeriodInDays"}
+"""Fields of replica settings that cdkd does not capture."""
+
+
+def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a replica with the declared settings that it still lacks, read from the replica's region.
+
+    Args:
+        context: The read of the global table.
+        table: The DescribeTable result in the stack's region.
+        replica: The element of `Replicas` as read so far.
+    """
+    region = replica["Region"]
+    declared = index_by("Region", context.properties.get("Replicas")).get(region, {})
+    replica = _drop_uncaptured_fields(replica, declared)
+    unread = declared.keys() - replica.keys()
+    indexes = index_by("IndexName", declared.get("GlobalSecondaryIndexes"))
+    readable = {*_REPLICA_READERS, *READ_CAPACITY_READERS, "ReplicaStreamSpecification", "ResourcePolicy"}
+    if not indexes and unread.isdisjoint(readable):
+        return dict(replica)
+
+    regional_table = table
+    if region != context.region:
+        regional_table = _describe_table(context, region)
+
+    result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in unread}
+    result |= extract_read_capacity(regional_table, regional_table, unread)
+    if "ResourcePolicy" in unread:
+        result["ResourcePolicy"] = read_resource_policy(context, regional_table.get("TableArn", ""), region)
+    if "ReplicaStreamSpecification" in unread:
+        stream = declared["ReplicaStreamSpecification"]
+        result["ReplicaStreamSpecification"] = read_stream_settings(context, regional_table, stream, region)
+
+    if indexes:
+        already_read = index_by("IndexName", replica.get("GlobalSecondaryIndexes"))
+        result["GlobalSecondaryIndexes"] = (
+            _read_replica_indexes(context, regional_table, region, indexes, already_read) or ABSENT
+        )
+    return {name: value for name, value in {**replica, **result}.items() if value is not ABSENT}
+
+
+def _drop_uncaptured_fields(replica: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop each of `_UNCAPTURED_FIELDS` that the template omits, since it has no expected value."""
+    result = dict(replica)
+    for name, field in _UNCAPTURED_FIELDS.items():
+        if name in replica and field not in declared.get(name, {}):
+            result[name] = {key: value for key, value in replica[name].items() if key != field}
+    return result
+
+
+def _describe_table(context: ResourceRead, region: str) -> Table:
+    """Describe a replica that the table lists. If it is not found, the read fails."""
+    response = context.call(
+        "DescribeTable", {"TableName": context.id}, not_configured_codes=NOT_FOUND_CODES, region=region
+    )
+    if response is ABSENT:
+        raise InconsistentNotFoundError("dynamodb:DescribeTable", NOT_FOUND_CODES[0])
+    result: Table = response.get("Table", {})
+    return result
+
+
+def _read_replica_indexes(
+    context: ResourceRead,
+    regional_table: Table,
+    region: str,
+    declared: Mapping[str, Mapping[str, Any]],
+    already_read: Mapping[str, Mapping[str, Any]],
+) -> list[dict[str, Any]]:
+    """Return a replica's indexes, each completed with its declared settings.
+
+    The list must name the same indexes as the expected value, or the difference would look like drift:
+
+    - Without a capture: every declared index that exists.
+    - With a capture: those in `already_read`, which have read capacity of their own, as cdkd captures them.
+    - With a capture, if `already_read` is empty: the declared indexes for which a setting is read here.
+
+    `declared` and `already_read` map index names to settings.
+    """
+    has_capture = context.record.observed is not None
+    live_indexes = index_by("IndexName", regional_table.get("GlobalSecondaryIndexes"))
+    if has_capture and already_read:
+        names = list(already_read)
+    else:
+        names = [name for name in declared if name in live_indexes]
+
+    completed = []
+    for name in names:
+        unread = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
+        extra = {}
+        # Read capacity in the stack's region has already been read.
+        if region != context.region:
+            extra = extract_read_capacity(regional_table, live_indexes.get(name, {}), unread)
+        if INSIGHTS in unread:
+            extra |= read_index_insights(context, name, region)
+        if extra or name in already_read or not has_capture:
+            completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
+    return completed
