@@ -1,11 +1,7 @@
 """Readers for the table settings that are read only if the template declares them.
 
-The capture (`record.observed`) holds the properties that cdkd read from AWS after a deploy. The table readers
-return the same fields as a capture. A template can declare more, such as a replica's `ResourcePolicy`, and
-this module adds those. `declared` is the matching part of the template, or just its keys.
-
-A reader returns None for a setting that AWS does not have. The None stays in the result, so that the declared
-value is compared with it. ABSENT leaves the field out.
+cdkd does not record settings such as a stream's `ResourcePolicy` after a deploy, so only a template gives
+them an expected value. A setting that AWS does not have is None, so that it is still compared.
 """
 
 from __future__ import annotations
@@ -72,33 +68,37 @@ def convert_insights(response: Mapping[str, Any]) -> Any:
     return {"Enabled": True, **pick(Mode="ContributorInsightsMode")(response)}
 
 
-def extract_table_settings(table: Table, declared: Collection[str]) -> dict[str, Any]:
+def extract_table_settings(table: Table, declared_names: Collection[str]) -> dict[str, Any]:
     """Extract the declared table-level settings from a table description."""
-    result = {name: read(table) for name, read in _TABLE_READERS.items() if name in declared}
-    return result | extract_read_capacity(table, table, declared)
+    result = {name: read(table) for name, read in _TABLE_READERS.items() if name in declared_names}
+    return result | extract_read_capacity(table, declared_names, get_billing_mode(table))
 
 
 def extract_read_capacity(
-    table: Table, table_or_index: Mapping[str, Any], declared: Collection[str]
+    table_or_index: Mapping[str, Any], declared_names: Collection[str], billing_mode: Any
 ) -> dict[str, Any]:
-    """Extract the declared read capacity settings of a table or index.
-
-    `table` supplies only the billing mode. For the capacity of the table itself, pass it twice.
-    """
-    unused = _UNUSED_CAPACITY_BY_MODE.get(get_path(table, "BillingModeSummary.BillingMode"))
+    """Extract the declared read capacity settings that apply in the billing mode."""
+    unused = _UNUSED_CAPACITY_BY_MODE.get(billing_mode)
     return {
         name: read(table_or_index)
         for name, read in READ_CAPACITY_READERS.items()
-        if name in declared and name != unused
+        if name in declared_names and name != unused
     }
 
 
+def get_billing_mode(table: Table) -> Any:
+    """Return "PROVISIONED" or "PAY_PER_REQUEST", or ABSENT if DescribeTable names no mode."""
+    return get_path(table, "BillingModeSummary.BillingMode")
+
+
 def read_stream_settings(
-    context: ResourceRead, table: Table, declared: Collection[str], region: str
+    context: ResourceRead, table: Table, declared_names: Collection[str], region: str
 ) -> dict[str, Any]:
     """Read the resource policy and tags of a table's stream, if declared."""
     arn = table.get("LatestStreamArn", "")
-    return {name: read(context, arn, region) for name, read in _STREAM_READERS.items() if name in declared}
+    return {
+        name: read(context, arn, region) for name, read in _STREAM_READERS.items() if name in declared_names
+    }
 
 
 def read_resource_policy(context: ResourceRead, arn: str, region: str) -> Any:

@@ -16,6 +16,7 @@ from driftwarden.resources.services.dynamodb.declared import (
     Table,
     build_path_reader,
     extract_read_capacity,
+    get_billing_mode,
     read_index_insights,
     read_resource_policy,
     read_stream_settings,
@@ -60,7 +61,7 @@ def complete_replica(context: ResourceRead, table: Table, replica: Mapping[str, 
         regional_table = _describe_table(context, region)
 
     result = {name: read(regional_table) for name, read in _REPLICA_READERS.items() if name in unread}
-    result |= extract_read_capacity(regional_table, regional_table, unread)
+    result |= extract_read_capacity(regional_table, unread, get_billing_mode(regional_table))
     if "ResourcePolicy" in unread:
         result["ResourcePolicy"] = read_resource_policy(context, regional_table.get("TableArn", ""), region)
     if "ReplicaStreamSpecification" in unread:
@@ -104,11 +105,9 @@ def _read_replica_indexes(
 ) -> list[dict[str, Any]]:
     """Return a replica's indexes, each completed with its declared settings.
 
-    The list must name the same indexes as the expected value, or the difference would look like drift:
-
-    - Without a capture: every declared index that exists.
-    - With a capture: those in `already_read`, which have read capacity of their own, as cdkd captures them.
-    - With a capture, if `already_read` is empty: the declared indexes for which a setting is read here.
+    The list must name the same indexes as the expected value, or the difference would look like drift. That
+    value comes from the template, or from what cdkd captured from AWS after the deploy. A capture lists only
+    the indexes with read capacity of their own, as `already_read` does.
 
     `declared` and `already_read` map index names to settings.
     """
@@ -122,12 +121,14 @@ def _read_replica_indexes(
     completed = []
     for name in names:
         unread = declared.get(name, {}).keys() - already_read.get(name, {}).keys()
-        extra = {}
+        added_settings = {}
         # Read capacity in the stack's region has already been read.
         if region != context.region:
-            extra = extract_read_capacity(regional_table, live_indexes.get(name, {}), unread)
+            added_settings = extract_read_capacity(
+                live_indexes.get(name, {}), unread, get_billing_mode(regional_table)
+            )
         if INSIGHTS in unread:
-            extra |= read_index_insights(context, name, region)
-        if extra or name in already_read or not has_capture:
-            completed.append({"IndexName": name, **already_read.get(name, {}), **extra})
+            added_settings |= read_index_insights(context, name, region)
+        if added_settings or name in already_read or not has_capture:
+            completed.append({"IndexName": name, **already_read.get(name, {}), **added_settings})
     return completed

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.services.dynamodb.declared import get_billing_mode
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
@@ -22,7 +23,7 @@ _pick_target_tracking = pick("DisableScaleIn", "ScaleInCooldown", "ScaleOutCoold
 
 def is_provisioned(table: Mapping[str, Any]) -> bool:
     """Return whether DescribeTable names PROVISIONED as the billing mode."""
-    return bool(get_path(table, "BillingModeSummary.BillingMode") == "PROVISIONED")
+    return bool(get_billing_mode(table) == "PROVISIONED")
 
 
 def read_index_throughput(

@@ -16,6 +16,7 @@ from driftwarden.resources.services.dynamodb.declared import (
     convert_insights,
     extract_read_capacity,
     extract_table_settings,
+    get_billing_mode,
 )
 from driftwarden.resources.services.dynamodb.declared_replica import complete_replica
 from driftwarden.resources.services.dynamodb.global_capacity import (
@@ -89,7 +90,7 @@ def _convert_encryption(table: Mapping[str, Any]) -> Any:
 def _read_index(context: ResourceRead, table: Mapping[str, Any], index: Mapping[str, Any]) -> dict[str, Any]:
     declared = index_by("IndexName", context.properties.get("GlobalSecondaryIndexes"))
     return {
-        **extract_read_capacity(table, index, declared.get(index.get("IndexName", ""), {})),
+        **extract_read_capacity(index, declared.get(index.get("IndexName", ""), {}), get_billing_mode(table)),
         **settings.key_and_projection(index),
         **wrap_non_empty("WarmThroughput", settings.warm_throughput(index.get("WarmThroughput", {}))),
         **read_index_throughput(context, table, index, "Write"),
