@@ -42,27 +42,34 @@ def _expand_method_settings(description: Properties) -> dict[str, Any]:
 
 def build_expected_stages(source: ExpansionInput) -> Properties:
     """Return the expected `DefinedStages`, or `{}` if the stack declares the stage as a resource."""
-    record = source.record
     declared = source.record.properties
     name = declared["StageName"]
-    api = str(declared.get("RestApiId"))
-    fields = declared.get("StageDescription") or {}
-    if is_hidden(name) or not isinstance(fields, dict):
+    api_id = str(declared.get("RestApiId"))
+    description = declared.get("StageDescription") or {}
+    if is_hidden(name) or not isinstance(description, dict):
         raise ValueUnavailable("the stage's name or description is a reference, masked or unknown")
 
-    stages = find_referrers(source.stack, "AWS::ApiGateway::Stage", "RestApiId", api)
+    stages = find_referrers(source.stack, "AWS::ApiGateway::Stage", "RestApiId", api_id)
     if any(stage.properties.get("StageName") == name for stage in stages):
         return {}  # That resource is compared instead.
 
-    stage = {key: value for key, value in fields.items() if key not in METHOD_SETTINGS}
-    stage["MethodSettings"] = _expand_method_settings(fields)
-    tags = _index_by_key(fields.get("Tags", []), lambda tag: str(tag.get("Key")))
-    stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
-    if str(fields.get("CacheClusterEnabled")).lower() != "true":
-        stage.pop("CacheClusterSize", None)
+    stage = _convert_stage_description(description)
     # A canary deployment leaves the stage on its earlier deployment (CreateDeployment reference), so only
     # other deployments expect the stage to point to them.
     if "DeploymentCanarySettings" not in declared:
         # The physical id is the deployment's id, which may be joined to the API's id with "|".
-        stage["DeploymentId"] = next(part for part in record.physical_id.split("|") if part != api)
+        stage["DeploymentId"] = next(part for part in source.record.physical_id.split("|") if part != api_id)
     return {"DefinedStages": {str(name): drop_unset(stage)}}
+
+
+def _convert_stage_description(description: Properties) -> dict[str, Any]:
+    """Return the stage's fields, with `MethodSettings` and `Tags` as maps, as GetStage has them."""
+    stage = {key: value for key, value in description.items() if key not in METHOD_SETTINGS}
+    stage["MethodSettings"] = _expand_method_settings(description)
+
+    tags = _index_by_key(description.get("Tags", []), lambda tag: str(tag.get("Key")))
+    stage["Tags"] = {key: tag.get("Value", "") for key, tag in tags.items()}
+
+    if str(description.get("CacheClusterEnabled")).lower() != "true":
+        stage.pop("CacheClusterSize", None)
+    return stage

@@ -28,8 +28,14 @@ GET_STAGE = Call("GetStage", {"restApiId": REST_API})
 # The keys inside these four maps are chosen by users, so they keep their case.
 _capitalize_fields: Final = capitalize_keys("methodSettings", "stageVariableOverrides", "tags", "variables")
 _STAGE_DEFAULTS: Final = {
-    **dict.fromkeys(("AccessLogSetting", "ClientCertificateId", "Description", "DocumentationVersion")),
-    **dict.fromkeys(("CanarySetting", "MethodSettings", "Tags", "Variables")),
+    "AccessLogSetting": None,
+    "ClientCertificateId": None,
+    "Description": None,
+    "DocumentationVersion": None,
+    "CanarySetting": None,
+    "MethodSettings": None,
+    "Tags": None,
+    "Variables": None,
     "CacheClusterEnabled": False,
     "TracingEnabled": False,
 }
@@ -89,23 +95,29 @@ def _drop_automatic_tags(read: ChildRead, live: Properties, declared: Properties
     return tags
 
 
-def read_live_stages(read: ChildRead, expected: Properties) -> Properties:
+def read_live_stages(read: ChildRead, expected_stages: Properties) -> Properties:
     """Return `{name: live fields}` for the one expected stage, or `{}` if it does not exist."""
-    ((name, stage),) = expected.items()
-    if not (response := read.fetch(GET_STAGE, stageName=name)):
+    ((name, expected),) = expected_stages.items()
+    response = read.fetch(GET_STAGE, stageName=name)
+    if not response:
         return {}
 
     live = _capitalize_fields(response)
-    declared_tags = stage.get("Tags", {})
     live["AccessLogSetting"] = live.get("AccessLogSettings")
     live["MethodSettings"] = _read_method_settings(
-        live.get("MethodSettings", {}), stage.get("MethodSettings", {})
+        live.get("MethodSettings", {}), expected.get("MethodSettings", {})
     )
-    live["Tags"] = _drop_automatic_tags(read, live.get("Tags", {}), declared_tags)
+    live["Tags"] = _drop_automatic_tags(read, live.get("Tags", {}), expected.get("Tags", {}))
 
-    # A canary deployment creates a canary itself, which is compared only if `StageDescription` declares one.
     canary = live.get("CanarySettings")
-    is_canary_deployment = "DeploymentId" not in stage  # `build_expected_stages` omits it for those.
-    if canary and (not is_canary_deployment or "CanarySetting" in stage):
-        live["CanarySetting"] = _select_compared_fields(canary, stage.get("CanarySetting"), _CANARY_DEFAULTS)
-    return {name: _select_compared_fields(live, stage, _STAGE_DEFAULTS)}
+    if canary and _should_compare_canary(expected):
+        live["CanarySetting"] = _select_compared_fields(
+            canary, expected.get("CanarySetting"), _CANARY_DEFAULTS
+        )
+    return {name: _select_compared_fields(live, expected, _STAGE_DEFAULTS)}
+
+
+def _should_compare_canary(expected: Properties) -> bool:
+    """A canary deployment creates a canary itself, which is compared only if the template describes one."""
+    is_canary_deployment = "DeploymentId" not in expected  # It leaves the stage on an earlier deployment.
+    return "CanarySetting" in expected or not is_canary_deployment
