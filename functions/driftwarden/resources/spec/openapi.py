@@ -9,7 +9,7 @@ Sources: API Gateway Developer Guide, "OpenAPI extensions", and the responses th
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -50,12 +50,9 @@ class OpenApiDefinition:
     Attributes:
         root: The document.
         security_schemes: By name, from where OpenAPI 2 or 3 has them.
-        skipped: Names the parts that API Gateway imports but a scan does not compare.
     """
 
     def __init__(self, source: ExpansionInput) -> None:
-        self.skipped: set[str] = set()
-        self._source = source
         self._remaining_characters = _MAX_SHARED_CHARACTERS
         self._variables = {
             "${AWS::AccountId}": source.account,
@@ -150,12 +147,6 @@ class OpenApiDefinition:
                 return str(value)
         return ""
 
-    def skip_extensions(self, fields: Properties, *compared: str) -> None:
-        """Add the API Gateway extensions of an object to `skipped`, except for the `compared` ones."""
-        for name in fields:
-            if name.startswith(EXTENSION_PREFIX) and name.removeprefix(EXTENSION_PREFIX) not in compared:
-                self.skipped.add(name)
-
     def get_info(self, name: str) -> Any:
         """Return a field of the `info` object, or None."""
         return get_or_unknown(lambda: as_map(self.root.get("info")).get(name))
@@ -168,14 +159,20 @@ class OpenApiDefinition:
                 return configuration
         return {}
 
-    def finish(self, **defined: Any) -> dict[str, Any]:
-        """Report the skipped parts as not compared, and return the properties that the definition adds.
 
-        `defined` has the definition's values by property name. Empty values are dropped, and so are
-        properties that the template declares itself.
-        """
-        if self.skipped:
-            names = shorten(", ".join(sorted(self.skipped)), _MAX_REASON_LENGTH)
-            self._source.add_gap((self._source.source,), f"these parts are not compared: {names}")
-        declared = self._source.record.properties
-        return {name: value for name, value in defined.items() if is_set(value) and name not in declared}
+def find_skipped_extensions(fields: Properties, *, compared: Collection[str]) -> set[str]:
+    """Return the API Gateway extensions of an object, except those that `compared` names without a prefix."""
+    extensions = [name for name in fields if name.startswith(EXTENSION_PREFIX)]
+    return {name for name in extensions if name.removeprefix(EXTENSION_PREFIX) not in compared}
+
+
+def report_skipped_parts(source: ExpansionInput, skipped: Collection[str]) -> None:
+    """Report the parts that API Gateway imports but a scan does not compare."""
+    if skipped:
+        names = shorten(", ".join(sorted(skipped)), _MAX_REASON_LENGTH)
+        source.add_gap((source.source,), f"these parts are not compared: {names}")
+
+
+def select_undeclared(defined: Properties, declared: Properties) -> dict[str, Any]:
+    """Return the non-empty properties of the definition that the template does not declare itself."""
+    return {name: value for name, value in defined.items() if is_set(value) and name not in declared}

@@ -2,7 +2,7 @@
 
 The `_expand*` functions derive the expected values from the definition, and the `_read*` functions return the
 live ones in the same shape. Methods are compared under the synthetic property `DefinedMethods`, with keys
-such as `GET:/pets`. Parts that are unknown, `skipped` or passed to `add_gap` are reported as not compared.
+such as `GET:/pets`. Unknown and skipped parts are reported as not compared.
 """
 
 from __future__ import annotations
@@ -14,7 +14,14 @@ from driftwarden.core.model import Properties
 from driftwarden.resources.services.apigateway.children import LIST_AUTHORIZERS, LIST_RESOURCES
 from driftwarden.resources.spec.children import ChildRead
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import EXTENSION_PREFIX, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi import (
+    EXTENSION_PREFIX,
+    REIMPORT,
+    OpenApiDefinition,
+    find_skipped_extensions,
+    report_skipped_parts,
+    select_undeclared,
+)
 from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
@@ -54,12 +61,13 @@ def _convert_integration(fields: Properties, responses: Properties) -> dict[str,
     return integration
 
 
-def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+def _expand_integration(definition: OpenApiDefinition, value: Any, skipped: set[str]) -> dict[str, Any]:
+    """Return the expected integration, and add the names of its uncompared parts to `skipped`."""
     fields = definition.resolve(value)
     responses = {}
     # A REST API ignores the payload format version.
     others = fields.keys() - {*_INTEGRATION_DEFAULTS, "payloadFormatVersion", "responses"}
-    definition.skipped |= {f"{name} of integrations" for name in others}
+    skipped.update(f"{name} of integrations" for name in others)
     for pattern, item in as_map(fields.get("responses")).items():
         response = definition.resolve(item)
         status = as_text(response.get("statusCode", 200))
@@ -77,15 +85,17 @@ def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, 
     return _convert_integration({**fields, "requestParameters": parameters}, responses)
 
 
-def _expand_method(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
+def _expand_method(definition: OpenApiDefinition, value: Any, skipped: set[str]) -> dict[str, Any]:
+    """Return the expected method, and add the names of its uncompared parts to `skipped`."""
     operation = definition.resolve(value)
-    definition.skip_extensions(operation, "auth", "integration")
-    definition.skipped |= {
-        f"{name} of methods" for name in ("parameters", "requestBody", "responses") if operation.get(name)
-    }
+    skipped.update(find_skipped_extensions(operation, compared=("auth", "integration")))
+    for name in ("parameters", "requestBody", "responses"):
+        if operation.get(name):
+            skipped.add(f"{name} of methods")
+
     method = get_authorization(definition, operation)
     if integration := operation.get(f"{EXTENSION_PREFIX}integration"):
-        method["Integration"] = get_or_unknown(_expand_integration, definition, integration)
+        method["Integration"] = get_or_unknown(_expand_integration, definition, integration, skipped)
     return method
 
 
@@ -109,15 +119,15 @@ def _add_media_types(declared: Any, defined: Any) -> list[Any]:
     return list(dict.fromkeys(str(name).replace("~1", "/") for name in names))
 
 
-def _record_skipped_parts(definition: OpenApiDefinition) -> None:
-    root = definition.root
-    definition.skip_extensions(root, "policy", *_SETTINGS)
+def _find_skipped_outside_methods(root: Properties) -> set[str]:
+    skipped = find_skipped_extensions(root, compared=("policy", *_SETTINGS))
     if root.get("definitions") or as_map(root.get("components")).get("schemas"):
-        definition.skipped.add("models")
+        skipped.add("models")
 
     paths = as_map(root.get("paths")).values()
     if any(isinstance(item, dict) and item.get("parameters") for item in paths):
-        definition.skipped.add("parameters of methods")
+        skipped.add("parameters of methods")
+    return skipped
 
 
 def _get_api_key_source(definition: OpenApiDefinition) -> Any:
@@ -136,24 +146,28 @@ def _expand(source: ExpansionInput) -> Properties:
     definition = OpenApiDefinition(source)
     declared = source.record.properties
     methods = {}
+    skipped: set[str] = set()
     for path, operations in definition.iter_paths(_get_base_mode(declared)):
         if not operations and path != "/":
             source.add_gap(("Resources",), "the definition has a path without methods")
         for method, operation in operations.items():
-            methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation)
+            methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation, skipped)
 
     root = definition.root
     endpoint = definition.get_endpoint_configuration()
-    _record_skipped_parts(definition)
-    values = definition.finish(
-        ApiKeySourceType=_get_api_key_source(definition),
-        DefinedAuthorizers=list_authorizers(definition),
-        DefinedMethods=methods,
-        DisableExecuteApiEndpoint=endpoint.get("disableExecuteApiEndpoint"),
-        MinimumCompressionSize=root.get(f"{EXTENSION_PREFIX}minimum-compression-size"),
-        Name=definition.get_info("title"),
-        Policy=root.get(f"{EXTENSION_PREFIX}policy"),
-    )
+    skipped.update(_find_skipped_outside_methods(root))
+    defined = {
+        "ApiKeySourceType": _get_api_key_source(definition),
+        "DefinedAuthorizers": list_authorizers(definition),
+        "DefinedMethods": methods,
+        "DisableExecuteApiEndpoint": endpoint.get("disableExecuteApiEndpoint"),
+        "MinimumCompressionSize": root.get(f"{EXTENSION_PREFIX}minimum-compression-size"),
+        "Name": definition.get_info("title"),
+        "Policy": root.get(f"{EXTENSION_PREFIX}policy"),
+    }
+    report_skipped_parts(source, skipped)
+
+    values = select_undeclared(defined, declared)
     if media_types := root.get(f"{EXTENSION_PREFIX}binary-media-types"):
         values["BinaryMediaTypes"] = get_or_unknown(
             _add_media_types, declared.get("BinaryMediaTypes"), media_types

@@ -17,7 +17,14 @@ from driftwarden.resources.services.apigatewayv2.children import LIST_AUTHORIZER
 from driftwarden.resources.spec.children import ChildRead, list_call
 from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.expansion import DefinedChildren, Expansion, ExpansionInput
-from driftwarden.resources.spec.openapi import EXTENSION_PREFIX, REIMPORT, OpenApiDefinition
+from driftwarden.resources.spec.openapi import (
+    EXTENSION_PREFIX,
+    REIMPORT,
+    OpenApiDefinition,
+    find_skipped_extensions,
+    report_skipped_parts,
+    select_undeclared,
+)
 from driftwarden.resources.spec.openapi_fields import (
     as_list,
     as_map,
@@ -91,17 +98,22 @@ def _expand(source: ExpansionInput) -> Properties:
     for name in authorizers.keys() - {get_value(route, ("Authorizer",)) for route in routes.values()}:
         authorizers[name] = format_unknown("an import may skip an authorizer that no route names")
 
-    definition.skip_extensions(root, "cors", "endpoint-configuration", "importexport-version")
-    values = definition.finish(
-        CorsConfiguration=get_or_unknown(
+    skipped = find_skipped_extensions(
+        root, compared=("cors", "endpoint-configuration", "importexport-version")
+    )
+    defined = {
+        "CorsConfiguration": get_or_unknown(
             lambda: select_fields(as_map(root.get(f"{EXTENSION_PREFIX}cors")), *_CORS)
         ),
-        DefinedAuthorizers=authorizers,
-        DefinedRoutes=routes,
-        Description=definition.get_info("description"),
-        DisableExecuteApiEndpoint=definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),
-        Name=definition.get_info("title"),
-    )
+        "DefinedAuthorizers": authorizers,
+        "DefinedRoutes": routes,
+        "Description": definition.get_info("description"),
+        "DisableExecuteApiEndpoint": definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),
+        "Name": definition.get_info("title"),
+    }
+    report_skipped_parts(source, skipped)
+
+    values = select_undeclared(defined, declared)
     if root.get("tags"):
         values["Tags"] = get_or_unknown(_add_tags, declared.get("Tags"), root["tags"])
     return values
