@@ -37,30 +37,46 @@ def add_required_fields(update: ResourceUpdate, request: dict[str, Any]) -> dict
 
     Sources: the ModifyDBInstance reference, AWS's resource provider, and Terraform's aws_db_instance.
     """
-    desired = update.desired
-    if _STORAGE_FIELDS & request.keys() and _has_provisioned_iops(desired):
-        request = {name: desired[name] for name in ("AllocatedStorage", "Iops") if name in desired} | request
-    elif desired.get("StorageType") == "gp3":
+    request = _complete_storage(request, update.desired)
+    request = _complete_performance_insights(request, update.desired)
+    return _complete_monitoring(request, update.desired)
+
+
+def _complete_storage(request: dict[str, Any], desired: Properties) -> dict[str, Any]:
+    changes_storage = not _STORAGE_FIELDS.isdisjoint(request)
+    if changes_storage and _has_provisioned_iops(desired):
+        required = {name: desired[name] for name in ("AllocatedStorage", "Iops") if name in desired}
+        return required | request
+    if desired.get("StorageType") == "gp3":
         # A small gp3 volume has fixed IOPS and throughput, so neither is sent.
-        request = {
-            name: value for name, value in request.items() if name not in ("Iops", "StorageThroughput")
-        }
-
-    if _INSIGHTS_FIELDS & request.keys():
-        is_enabled = desired.get("EnablePerformanceInsights", desired.get("PerformanceInsightsEnabled"))
-        insights = {"EnablePerformanceInsights": bool(is_enabled)}
-        if is_enabled and _RETENTION in desired:
-            insights[_RETENTION] = desired[_RETENTION]
-        request = insights | request
-
-    if {"MonitoringInterval", "MonitoringRoleArn"} & request.keys():
-        interval = get_number(desired, "MonitoringInterval", 0)
-        role = desired.get("MonitoringRoleArn")
-        request = {name: value for name, value in request.items() if name != "MonitoringRoleArn"}
-        request["MonitoringInterval"] = interval
-        if interval and role:
-            request["MonitoringRoleArn"] = role
+        return {name: value for name, value in request.items() if name not in ("Iops", "StorageThroughput")}
     return request
+
+
+def _complete_performance_insights(request: dict[str, Any], desired: Properties) -> dict[str, Any]:
+    if _INSIGHTS_FIELDS.isdisjoint(request):
+        return request
+
+    # Instances and clusters have different names for this property.
+    is_enabled = desired.get("EnablePerformanceInsights", desired.get("PerformanceInsightsEnabled"))
+    required = {"EnablePerformanceInsights": bool(is_enabled)}
+    if is_enabled and _RETENTION in desired:
+        required[_RETENTION] = desired[_RETENTION]
+    return required | request
+
+
+def _complete_monitoring(request: dict[str, Any], desired: Properties) -> dict[str, Any]:
+    """Send the interval and the role together. The interval 0 disables monitoring, and takes no role."""
+    if "MonitoringInterval" not in request and "MonitoringRoleArn" not in request:
+        return request
+
+    interval = get_number(desired, "MonitoringInterval", 0)
+    role = desired.get("MonitoringRoleArn")
+    completed = {name: value for name, value in request.items() if name != "MonitoringRoleArn"}
+    completed["MonitoringInterval"] = interval
+    if interval and role:
+        completed["MonitoringRoleArn"] = role
+    return completed
 
 
 def _lacks_advanced_retention(database: Properties) -> bool:
@@ -69,8 +85,9 @@ def _lacks_advanced_retention(database: Properties) -> bool:
     return get_number(database, _RETENTION, 0) < _ADVANCED_RETENTION_DAYS
 
 
-def _build_monitoring_dependencies(flag: str, key: str) -> tuple[Dependency, ...]:
-    """`flag` and `key` name the properties that enable Performance Insights and set its KMS key."""
+def _build_monitoring_dependencies(
+    insights_enabled_property: str, kms_key_property: str
+) -> tuple[Dependency, ...]:
     return (
         Dependency(
             ("MonitoringRoleArn",),
@@ -79,10 +96,12 @@ def _build_monitoring_dependencies(flag: str, key: str) -> tuple[Dependency, ...
             reason="it requires a MonitoringInterval",
             evidence="ModifyDBInstance reference",
         ),
-        only_with(flag, True, paths=(key, _RETENTION), evidence=ERROR_MESSAGE),
+        only_with(
+            insights_enabled_property, True, paths=(kms_key_property, _RETENTION), evidence=ERROR_MESSAGE
+        ),
         Dependency(
             ("DatabaseInsightsMode",),
-            on=(flag, _RETENTION),
+            on=(insights_enabled_property, _RETENTION),
             when=_lacks_advanced_retention,
             reason=f"advanced requires Performance Insights data for {_ADVANCED_RETENTION_DAYS} days",
             value="standard",

@@ -107,7 +107,7 @@ _GP3_PERFORMANCE = Prop(
     write=_MODIFY_IMMEDIATELY,
     refuse=modify.UNSET_REFUSAL,
     warn=modify.STORAGE_WARNING,
-    controlled_by=accept_if(maintenance.is_storage_baseline),
+    controlled_by=accept_if(maintenance.is_gp3_performance_increase),
     evidence='RDS User Guide, "gp3 storage"',
 )
 

@@ -23,16 +23,15 @@ def is_instance_upgrade(value: ControlledValue) -> bool:
 
 def is_cluster_upgrade(value: ControlledValue) -> bool:
     """Match an automatic engine upgrade of a cluster, unless one of its instances disables them."""
-    return is_automatic_upgrade(value) and not _has_pinned_member(value)
+    return is_automatic_upgrade(value) and not _has_member_with_upgrades_off(value)
 
 
 def is_member_upgrade_setting(value: ControlledValue) -> bool:
     """Match an Aurora cluster that reports automatic upgrades as off because an instance has them off."""
-    return value.declared is ABSENT and value.actual is False and _has_pinned_member(value)
+    return value.declared is ABSENT and value.actual is False and _has_member_with_upgrades_off(value)
 
 
-def _has_pinned_member(value: ControlledValue) -> bool:
-    """Return whether an instance of the cluster has automatic upgrades turned off."""
+def _has_member_with_upgrades_off(value: ControlledValue) -> bool:
     instance_type = value.record.resource_type.replace("DBCluster", "DBInstance")
     for instance in value.stack.find_by_type(instance_type):
         is_member = refers_to_cluster(instance.properties.get("DBClusterIdentifier"), value.record)
@@ -46,7 +45,7 @@ def is_zone_failover(value: ControlledValue) -> bool:
     return value.is_enabled("MultiAZ") or is_undeclared_on_member(value)
 
 
-def is_storage_baseline(value: ControlledValue) -> bool:
+def is_gp3_performance_increase(value: ControlledValue) -> bool:
     """Match the increase to 12,000 IOPS or 500 MiB/s that RDS applies when gp3 storage grows."""
     grew = str(value.live.get("AllocatedStorage")) != str(get_setting(value.record, "AllocatedStorage"))
     return grew and value.declared is ABSENT and (value.expected, value.actual) in ((3000, 12000), (125, 500))
