@@ -1,11 +1,7 @@
-"""Derive a resource's attributes and its reader's id from CloudFormation's id and the properties.
+"""Derive a resource's attributes, and the id with which it is read, from its physical id and properties.
 
 CloudFormation's physical id is not always enough to read a resource. For example, a Glue table is also
-identified by its database. A type's declaration has patterns for such ids and for its ARNs, as in
-`{props.DatabaseName}|{id}`. This module fills them in.
-
-The "reader's id" is the one with which the live resource is read. A type with a reader (`has_reader`) is read
-with its service's API, unless the resource sets a property in `cloud_control_if`. The rest use Cloud Control.
+identified by its database, so its type declares the `reader_id` pattern `{props.DatabaseName}|{id}`.
 """
 
 from __future__ import annotations
@@ -21,24 +17,14 @@ from driftwarden.core.model import ABSENT, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration, list_recorded_id_forms
 from driftwarden.resources.schema import Shape, TypeSchema, get_schema
-from driftwarden.resources.spec.identity import LiveAttribute, Pattern, classify_id
-from driftwarden.resources.spec.responses import get_path
+from driftwarden.resources.spec.identity import LiveAttribute, classify_id
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.state.template.evaluator import Evaluator
-from driftwarden.state.template.functions import to_text
+from driftwarden.state.template.id_patterns import PatternFiller, get_nested
 from driftwarden.state.template.inputs import Lookups
 from driftwarden.state.template.primary_identifier import build_identifier_pattern, find_identifier_part
-from driftwarden.state.template.unknowns import has_secret
 
-_PLACEHOLDER: Final = re.compile(r"\{([\w.]+)(?:=([^{}]*))?\}")
-"""Matches `{path}` and `{path=default}`."""
 _PROPERTY_PLACEHOLDER: Final = re.compile(r"\{props\.(\w+)")
-_PSEUDO_PARAMETERS: Final = {
-    "account": "AWS::AccountId",
-    "partition": "AWS::Partition",
-    "region": "AWS::Region",
-    "suffix": "AWS::URLSuffix",
-}
 IMMUTABLE_NAME: Final = re.compile(
     r"(?!.*(version|revision|latest|current|last)).*(arn|id|name|url|uri|endpoint|address|port)",
     re.IGNORECASE,
@@ -49,10 +35,8 @@ IMMUTABLE_NAME: Final = re.compile(
 class ResourceIdentity:
     """The ids and attributes of one resource.
 
-    The methods are mutually recursive, because ids and attributes are built from each other: `locate`
-    calls `fill`, which calls `get_attribute` for `{attrs.Name}`. That fills the attribute's own pattern, or
-    reads it from AWS with the id from `locate`. This class detects no cycles, so a live attribute in a
-    `reader_id` must declare its own `call`, which is sent with CloudFormation's id.
+    An id can contain an attribute, and reading an attribute from AWS needs the id. Cycles are not detected,
+    so a live attribute in a `reader_id` must declare its own `call`, which is sent with CloudFormation's id.
 
     Args:
         record: The resource, with CloudFormation's id and no properties.
@@ -81,35 +65,45 @@ class ResourceIdentity:
         self._evaluator = evaluator
         self._lookups = lookups
         self._live_attributes: dict[str, Any] = {}
+        self._patterns = PatternFiller(
+            id=self.id,
+            get_property=self._use_identifying_property,
+            get_attribute=self.get_attribute,
+            evaluator=evaluator,
+        )
 
     def locate(self) -> ResourceState:
         """Return the record with its reader's id, or with the reason why that id is unknown."""
         spec = self.spec
-        uses_service = spec.has_reader and not any(map(self._is_declared, spec.cloud_control_if))
-        provisioned_by = "sdk" if uses_service else "cc-api"
+        uses_service_api = spec.has_reader and not self._declares_cloud_control_property()
+        provisioned_by = "sdk" if uses_service_api else "cc-api"
         record = replace(self.record, provisioned_by=provisioned_by)
         if not self.id:
             error = UnknownValue(path=(), reason="CloudFormation reports no physical id")
             return replace(record, id_error=error)
 
         # The pattern of a type with a reader is for the service's API, so it does not fit Cloud Control.
-        falls_back_to_cloud_control = spec.has_reader and not uses_service
+        falls_back_to_cloud_control = spec.has_reader and not uses_service_api
         uses_declared_pattern = bool(spec.reader_id) and not falls_back_to_cloud_control
         try:
             if uses_declared_pattern:
                 pattern = spec.reader_id
-            elif uses_service:
+            elif uses_service_api:
                 pattern = "{id}"
             else:
                 pattern = build_identifier_pattern(self.schema.identifier, self.id, self._is_declared)
-            record = replace(record, physical_id=self.fill(pattern))
-            if uses_service:
+            record = replace(record, physical_id=self._patterns.fill(pattern))
+            if uses_service_api:
                 self._check_request_properties()
         except ResourceMissing:
             return replace(record, is_missing=True)
         except ValueUnavailable as cause:
             return replace(record, id_error=UnknownValue(path=(), reason=str(cause), fixable=cause.fixable))
         return replace(record, id_verified=self._is_reader_id_certain(uses_declared_pattern))
+
+    def _declares_cloud_control_property(self) -> bool:
+        """Return whether the resource sets a property for which it must be read with Cloud Control."""
+        return any(map(self._is_declared, self.spec.cloud_control_if))
 
     def _is_reader_id_certain(self, uses_declared_pattern: bool) -> bool:
         """Return whether the reader's id is certainly right, so that "not found" proves a deletion.
@@ -132,7 +126,7 @@ class ResourceIdentity:
         for name, pattern in self.spec.attributes.items():
             if self.id and name.endswith("Arn") and not isinstance(pattern, LiveAttribute):
                 with suppress(ValueUnavailable):
-                    arns[name] = self.fill(pattern)
+                    arns[name] = self._patterns.fill(pattern)
         return arns
 
     def get_attribute(self, name: str) -> Any:
@@ -145,11 +139,11 @@ class ResourceIdentity:
         if declared is not None:
             if isinstance(declared, LiveAttribute):
                 return self._read_live_attribute(name)
-            return self.fill(declared)
+            return self._patterns.fill(declared)
 
         part_names = self.schema.identifier
         if name in part_names and not self._is_declared(name):
-            identifier = self.fill(build_identifier_pattern(part_names, self.id, self._is_declared))
+            identifier = self._patterns.fill(build_identifier_pattern(part_names, self.id, self._is_declared))
             if part := find_identifier_part(identifier, part_names, name):
                 return part
 
@@ -161,42 +155,9 @@ class ResourceIdentity:
             return self._read_live_attribute(name)
         raise ValueUnavailable("only a stack event can give its deployed value")
 
-    def fill(self, pattern: Pattern) -> str:
-        """Expand a pattern (see `resources/spec/identity.py`), or raise `ValueUnavailable`."""
-        if callable(pattern):
-            return pattern(self)
-        return _PLACEHOLDER.sub(self._fill_placeholder, pattern)
-
-    def _fill_placeholder(self, match: re.Match[str]) -> str:
-        path, default = match.groups()
-        value = self._get_placeholder_value(path)
-        if value is ABSENT and default is not None:
-            return default
-        if has_unknown(value) or has_secret(value):
-            raise self._evaluator.reasons.explain(value)
-        try:
-            if isinstance(value, list):
-                return ",".join(map(to_text, value))
-            return to_text(value)
-        except TypeError:
-            raise ValueUnavailable(f"the resource has no valid {path.removeprefix('props.')}") from None
-
-    def _get_placeholder_value(self, path: str) -> Any:
-        root, _, rest = path.partition(".")
-        if root == "id":
-            if rest:
-                return get_path(self.id.split("|"), rest)
-            return self.id
-        if root == "attrs":
-            return self.get_attribute(rest)
-        if root == "props":
-            name, _, nested_path = rest.partition(".")
-            return _get_nested(self._use_identifying_property(name), nested_path)
-        return self._evaluator.parameters[_PSEUDO_PARAMETERS[root]]
-
     def _is_declared(self, path: str) -> bool:
         name, _, nested_path = path.partition(".")
-        return _get_nested(self._get_property(name), nested_path) is not ABSENT
+        return get_nested(self._get_property(name), nested_path) is not ABSENT
 
     def _use_identifying_property(self, name: str) -> Any:
         """Add a top-level property to `identifying_properties`, and return its value."""
@@ -205,12 +166,8 @@ class ResourceIdentity:
 
     def _check_request_properties(self) -> None:
         """Reject unknown request parameters. Without them, a reader could take the resource for deleted."""
-        params = ""
-        if self.spec.calls:
-            params = str(self.spec.calls[0].params)
-
-        for path in (*_PROPERTY_PLACEHOLDER.findall(params), *self.spec.located_by):
-            name, _, field = path.partition(".*.")
+        for path in _list_request_properties(self.spec):
+            name, _, field = path.partition(".*.")  # `List.*.Field` is that field of each element.
             value = self._use_identifying_property(name)
             if field and isinstance(value, list):
                 value = [_get_field(item, field) for item in value]
@@ -218,27 +175,37 @@ class ResourceIdentity:
                 raise self._evaluator.reasons.explain(value)
 
     def _read_live_attribute(self, name: str) -> Any:
+        """Read an attribute from AWS at most once, even if that fails."""
         if name not in self._live_attributes:
-            declared = self.spec.attributes.get(name)
-            if isinstance(declared, LiveAttribute) and declared.call:
-                record = self.record
-            else:
-                record = self.locate()
-            if record.id_error:
-                raise ValueUnavailable(record.id_error.reason, fixable=record.id_error.fixable)
+            record = self._locate_for_attribute(name)
             try:
                 self._live_attributes[name] = self._lookups.read_attribute(record, name)
             except ValueUnavailable as error:
                 self._live_attributes[name] = error
-        if isinstance(self._live_attributes[name], ValueUnavailable):
-            raise self._live_attributes[name]
-        return self._live_attributes[name]
+
+        result = self._live_attributes[name]
+        if isinstance(result, ValueUnavailable):
+            raise result
+        return result
+
+    def _locate_for_attribute(self, name: str) -> ResourceState:
+        """Return the record with the id that the request for a live attribute needs."""
+        declared = self.spec.attributes.get(name)
+        if isinstance(declared, LiveAttribute) and declared.call:
+            record = self.record
+        else:
+            record = self.locate()
+        if record.id_error:
+            raise ValueUnavailable(record.id_error.reason, fixable=record.id_error.fixable)
+        return record
 
 
-def _get_nested(value: Any, path: str) -> Any:
-    if isinstance(value, Mapping):
-        return get_path(value, path)
-    return value
+def _list_request_properties(spec: ResourceType) -> list[str]:
+    """Return the properties in the reader's first request, and the others by which it finds the resource."""
+    in_first_request = []
+    if spec.calls:
+        in_first_request = _PROPERTY_PLACEHOLDER.findall(str(spec.calls[0].params))
+    return [*in_first_request, *spec.located_by]
 
 
 def _get_field(element: Any, name: str) -> Any:
