@@ -1,8 +1,8 @@
-"""The earlier versions of a stack's resources, from its events.
+"""The properties that each resource had in earlier deployments, according to the stack's events.
 
-An import records a template without applying it. It ends with an update that applies the stack's tags, as
-public logs of `cdk bootstrap` show, so UPDATE_COMPLETE does not rule out an import. No recorded response
-shows the events of a stack refactor, or the properties in those of an import.
+The events also show whether a resource was created or imported. An import records a template without
+applying it. No recorded response shows the events of a stack refactor, or the properties in those of an
+import.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from enum import Enum, auto
 from itertools import count, islice
-from typing import Final
+from typing import Final, TypeAlias
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.errors import StateError
@@ -20,9 +20,12 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Marker, Properties
 from driftwarden.state.cloudformation.api import Item, StackApi
 
 _MAX_EVENTS: Final = 20_000
-_REPLACEMENT: Final = "Requested update requires the creation of a new physical resource"
-_TAGGING: Final = "Apply stack-level tags to imported resource"
-"""The reason of the update that ends each import. It leaves the status UPDATE_COMPLETE."""
+_REPLACEMENT_REASON: Final = "Requested update requires the creation of a new physical resource"
+_IMPORT_TAGGING_REASON: Final = "Apply stack-level tags to imported resource"
+"""The reason of the update that ends each import. It leaves the status UPDATE_COMPLETE.
+
+Public logs of `cdk bootstrap` show this.
+"""
 
 
 class _Start(Enum):
@@ -32,18 +35,18 @@ class _Start(Enum):
     IMPORTED = auto()
 
 
+_Entry: TypeAlias = str | _Start
+"""The JSON of one version's properties, or the start of the resource's history."""
+
+
 class ResourceHistory:
     """Thread-safe. Reads the events once, and only as far back as needed. It can hold secrets."""
 
     def __init__(self, api: StackApi, arn: str, summaries: Mapping[str, Item]) -> None:
-        self._arn = arn
-        self._summaries = summaries
         self._lock = threading.Lock()
         self._events = islice(api.iter_events(arn), _MAX_EVENTS)
-        self._error = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
-        self._in_rolled_back_operation = False
-        self._versions: defaultdict[str, list[str | _Start]] = defaultdict(list)
-        """By logical id, each version's `ResourceProperties`, newest first, and then the resource's start."""
+        self._parser = _EventParser(arn, summaries)
+        self._why_incomplete = f"its creation is not among the stack's newest {_MAX_EVENTS:,} events"
 
     def iter_versions(self, logical_id: str) -> Iterator[Properties | Marker]:
         """Yield the properties with which a resource was deployed, newest first, or UNKNOWN if unrecorded.
@@ -55,68 +58,85 @@ class ResourceHistory:
             StateError: The events cannot be read that far back.
         """
         for index in count():
-            version = self._get_version(logical_id, index)
-            if version is _Start.CREATED:
+            entry = self._read_entry(logical_id, index)
+            if entry is _Start.CREATED:
                 yield ABSENT
-            if isinstance(version, _Start):
+                return
+            if entry is _Start.IMPORTED:
                 return
 
-            properties = try_parse_json(version)
+            properties = try_parse_json(entry)
             if isinstance(properties, Mapping):
                 yield properties
             else:
                 yield UNKNOWN
 
-    def _get_version(self, logical_id: str, index: int) -> str | _Start:
+    def _read_entry(self, logical_id: str, index: int) -> _Entry:
+        """Read older events until the resource has an entry at `index`."""
         with self._lock:
-            versions = self._versions[logical_id]
-            try:
-                while len(versions) <= index:
-                    event = next(self._events, None)
-                    if not event:
-                        break
-                    self._add_event(event)
-            except StateError as error:
-                self._error = str(error).rstrip(".")
-            if len(versions) <= index:
-                raise StateError(self._error)
-            return versions[index]
+            entries = self._parser.entries[logical_id]
+            while len(entries) <= index:
+                self._parser.add_older_event(self._read_event())
+            return entries[index]
+
+    def _read_event(self) -> Item:
+        """Return the next older event, or raise StateError with the reason why there is none."""
+        try:
+            if event := next(self._events, None):
+                return event
+        except StateError as error:
+            self._why_incomplete = str(error).rstrip(".")
+        raise StateError(self._why_incomplete)
+
+
+class _EventParser:
+    """Collects the `entries` of each logical id from a stack's events. Both are newest first."""
+
+    def __init__(self, stack_arn: str, summaries: Mapping[str, Item]) -> None:
+        self.entries: defaultdict[str, list[_Entry]] = defaultdict(list)
+        self._stack_arn = stack_arn
+        self._summaries = summaries
+        self._in_rolled_back_operation = False
+
+    def add_older_event(self, event: Item) -> None:
+        status = event.get("ResourceStatus", "")
+        reason = event.get("ResourceStatusReason", "")
+        if event.get("PhysicalResourceId") == self._stack_arn:
+            self._add_stack_event(status, reason)
+        else:
+            logical_id = event.get("LogicalResourceId", "")
+            self.entries[logical_id].extend(self._parse_resource_event(event, status, reason))
 
     def _add_stack_event(self, status: str, reason: str) -> None:
         # The events are newest first, so an operation's outcome precedes those of its resources.
-        if "ROLLBACK" in status or status.endswith("_COMPLETE"):
-            self._in_rolled_back_operation = "ROLLBACK" in status
+        if "ROLLBACK" in status:
+            self._in_rolled_back_operation = True
+        elif status.endswith("_COMPLETE"):
+            self._in_rolled_back_operation = False
         elif status == "REVIEW_IN_PROGRESS" or (status, reason) == ("CREATE_IN_PROGRESS", "User Initiated"):
             # The stack starts here, so a deployed resource without an import was created.
-            for versions in self._versions.values():
-                if versions:
-                    versions.append(_Start.CREATED)
+            for entries in self.entries.values():
+                if entries:
+                    entries.append(_Start.CREATED)
 
-    def _add_event(self, event: Item) -> None:
-        """Record the next older event.
-
-        An import or a creation always starts a resource's history. An update adds a version, and a
-        replacement counts as a creation, but only if their operation was not rolled back.
-        """
-        name = event.get("LogicalResourceId", "")
-        physical_id = event.get("PhysicalResourceId")
-        status = event.get("ResourceStatus", "")
-        reason = event.get("ResourceStatusReason", "")
-        versions = self._versions[name]
+    def _parse_resource_event(self, event: Item, status: str, reason: str) -> list[_Entry]:
+        """An import or a creation always counts. An update or a replacement does unless it is rolled back."""
         properties = event.get("ResourceProperties", "")
-        is_current = physical_id == self._summaries.get(name, {}).get("PhysicalResourceId")
+        if status == "IMPORT_COMPLETE":
+            return [properties, _Start.IMPORTED]
+        if reason.startswith(_IMPORT_TAGGING_REASON):
+            return [_Start.IMPORTED]
+        if status == "CREATE_COMPLETE":
+            return [_Start.CREATED]
 
-        if physical_id == self._arn:
-            self._add_stack_event(status, reason)
-        elif status == "IMPORT_COMPLETE":
-            versions += [properties, _Start.IMPORTED]
-        elif reason.startswith(_TAGGING):
-            versions.append(_Start.IMPORTED)
-        elif status == "CREATE_COMPLETE":
-            versions.append(_Start.CREATED)
-        elif self._in_rolled_back_operation:
-            return  # A rollback can skip a resource, and still report UPDATE_COMPLETE.
-        elif status == "UPDATE_COMPLETE":
-            versions.append(properties)
-        elif reason.startswith(_REPLACEMENT) and not is_current:
-            versions.append(_Start.CREATED)
+        if self._in_rolled_back_operation:
+            return []  # A rollback can skip a resource, and still report UPDATE_COMPLETE.
+        if status == "UPDATE_COMPLETE":
+            return [properties]
+        if reason.startswith(_REPLACEMENT_REASON) and not self._has_current_id(event):
+            return [_Start.CREATED]
+        return []
+
+    def _has_current_id(self, event: Item) -> bool:
+        summary = self._summaries.get(event.get("LogicalResourceId", ""), {})
+        return event.get("PhysicalResourceId") == summary.get("PhysicalResourceId")
