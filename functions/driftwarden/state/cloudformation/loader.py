@@ -24,8 +24,11 @@ from driftwarden.state.template.stack_outputs import OutputReference, StackOutpu
 class StackLoader(Lookups):
     """Loads one stack. Not thread-safe.
 
+    Its `resolver` evaluates the template, and calls the `Lookups` methods of this class for what only AWS
+    knows. Those raise `ValueUnavailable`, which makes one value unknown.
+
     Args:
-        catalog: The stack's region.
+        catalog: The stacks of its region.
         stack: The stack's description.
         secret_parameters: The parameters to which the parent stack passes a secret.
         output_stacks: Shared by the loaders of stacks that refer to each other.
@@ -96,13 +99,13 @@ class StackLoader(Lookups):
         if not self._has_made_lookup:
             return result
 
-        offline_resolver = TemplateResolver(self._template, self.inputs)
+        resolver_without_lookups = TemplateResolver(self._template, self.inputs)
         for name, record in records.items():
             if record.id_error:
                 continue
-            offline = offline_resolver.resolve_resource(name)
-            if offline.properties != record.properties:
-                result[name] = replace(record, without_lookups=offline)
+            without_lookups = resolver_without_lookups.resolve_resource(name)
+            if without_lookups.properties != record.properties:
+                result[name] = replace(record, without_lookups=without_lookups)
         return result
 
     def list_exports(self) -> Mapping[str, str]:
@@ -124,27 +127,36 @@ class StackLoader(Lookups):
         """Return an output of this stack, or the mask if it is built from a secret."""
         if name not in self._stack.outputs:
             raise ValueUnavailable("that stack does not have this output")
+        if self._is_secret_output(name):
+            return MASK
+        return self._stack.outputs[name]
+
+    def _is_secret_output(self, name: str) -> bool:
         if name not in self._secret_outputs:
             # Outputs of two stacks can refer to each other. Such a cycle finds this entry, and is masked.
             self._secret_outputs[name] = True
             self._secret_outputs[name] = self.resolver.is_secret_output(name)
-        if self._secret_outputs[name]:
-            return MASK
-        return self._stack.outputs[name]
+        return self._secret_outputs[name]
 
     def get_stack_output(self, reference: OutputReference, consumer: str) -> StackOutput:
+        """Return another stack's output for `Fn::GetStackOutput` in the resource `consumer`."""
         reference.require_own_account()
         with self._look_up():
-            output_stack = self._output_stacks.load(
-                self._catalog.open_region(reference.region), reference.stack
-            )
-        deployed_at = self._summaries.get(consumer, {}).get("LastUpdatedTimestamp") or self._stack.updated_at
-        # A resource's timestamp is the end of its update. Only the start of the last operation is known.
-        resolved_at = min(self._stack.get_earliest_resolution(deployed_at), self._stack.updated_at)
+            catalog = self._catalog.open_region(reference.region)
+            output_stack = self._output_stacks.load(catalog, reference.stack)
+
+        resolved_at = self._estimate_resolution_time(consumer)
         return StackOutput(
             value=output_stack.get_output(reference.name),
             may_have_changed=output_stack.was_updated_after(resolved_at),
         )
+
+    def _estimate_resolution_time(self, logical_id: str) -> datetime:
+        """Return the earliest time at which CloudFormation may have resolved a resource's references."""
+        summary = self._summaries.get(logical_id, {})
+        deployed_at = summary.get("LastUpdatedTimestamp") or self._stack.updated_at
+        # A resource's timestamp is the end of its update. Only the start of the last operation is known.
+        return min(self._stack.get_earliest_resolution(deployed_at), self._stack.updated_at)
 
     def was_updated_after(self, time: datetime) -> bool:
         """Return whether the stack's last operation had not finished by then."""
@@ -227,7 +239,9 @@ def create_loader(
     output_stacks: OutputStackCache | None = None,
 ) -> StackLoader:
     """Return the loader of the stack `name`, given its ancestors and itself from the root down."""
-    loader = StackLoader(catalog, lineage[0], output_stacks=output_stacks)
-    for logical_id, child in zip(name.split("~")[1:], lineage[1:], strict=True):
+    root, *descendants = lineage
+    loader = StackLoader(catalog, root, output_stacks=output_stacks)
+    _root_name, *logical_ids = name.split("~")  # A nested stack is named `Root~LogicalId~LogicalId`.
+    for logical_id, child in zip(logical_ids, descendants, strict=True):
         loader = loader.create_child(logical_id, child)
     return loader
