@@ -35,12 +35,14 @@ class StackSearch:
         targets: The command's stack and resource arguments.
 
     Attributes:
-        sources: Where the stacks are searched, and what could not be read there.
+        sources: Where the stacks are searched.
+        coverage: What was searched, skipped or unreadable so far.
     """
 
     def __init__(self, session: CommandSession, targets: Sequence[str] = ()) -> None:
         self._session = session
         self.sources = SourceSearch(session, has_id_or_path=any(map(identifies_stack, targets)))
+        self.coverage = self.sources.coverage
 
     def open_session(self, kind: SourceKind) -> CommandSession:
         """Return the session that loads the stacks of one source."""
@@ -53,7 +55,7 @@ class StackSearch:
     ) -> list[StackRef]:
         """Return the stacks that these `StackQuery` arguments name. Without any, the only root stack.
 
-        With `all_stacks`, the result is empty if no source could be read. Check `sources.failures`.
+        With `all_stacks`, the result is empty if no source could be read. Check `coverage.failures`.
 
         Raises:
             StateNotFound: A name matches no stack, or there are no stacks.
@@ -65,7 +67,7 @@ class StackSearch:
             return self._select_by_names(names, nested=nested)
 
         refs = self.sources.search(_list_stacks)
-        if not refs and not (all_stacks and self.sources.failures):
+        if not refs and not (all_stacks and self.coverage.failures):
             raise self.sources.build_not_found_error("No stack was found.")
         if all_stacks:
             return refs
@@ -77,7 +79,7 @@ class StackSearch:
         if len(refs) > 1:
             raise UsageError(f"{name} matches {len(refs)} stacks. Specify one of them.")
         for kind in SourceKind:
-            self.sources.downgrade_failures(kind)
+            self.coverage.downgrade_failures(kind)
         return refs[0]
 
     def find_owner(self, targets: Sequence[str], names: Sequence[str] = ()) -> StackRef:
@@ -132,7 +134,7 @@ class StackSearch:
         are_all_cdkd = all(ref.source is SourceKind.CDKD for ref in refs)
         # A cdkd user may have no access to CloudFormation. If each name was found, that is only a warning.
         if are_all_cdkd and not has_pattern:
-            self.sources.downgrade_failures(SourceKind.CLOUDFORMATION)
+            self.coverage.downgrade_failures(SourceKind.CLOUDFORMATION)
         return list(dict.fromkeys(refs))
 
     def _select_by_name(self, text: str, *, nested: bool) -> list[StackRef]:
@@ -165,7 +167,7 @@ class StackSearch:
             raise self.sources.build_not_found_error(problem)
 
         # A name selects its stack in each region that the user or the deployment's records name.
-        has_regions = self.sources.regions or self.sources.other_regions
+        has_regions = self.sources.regions or self.coverage.other_regions
         if len({ref.source for ref in refs}) > 1 or not has_regions:
             query.select(_to_stack_ids(refs))  # Raises UsageError if the name is ambiguous.
         return refs

@@ -12,8 +12,8 @@ from driftwarden.cli.commands.drift.detect import scan_and_report
 from driftwarden.cli.commands.drift.scan_many import SourceStacks
 from driftwarden.cli.commands.drift.settings import SettingsBuilder
 from driftwarden.cli.help import format_current_command
+from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.selectors import parse_selectors
-from driftwarden.cli.lookup.source_search import SOURCE_NAMES
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.lookup.states import build_unreadable_report
 from driftwarden.cli.session import CommandSession, create_session
@@ -57,16 +57,16 @@ def _select_and_run(session: CommandSession, options: DriftOptions) -> int:
     with ThreadPoolExecutor(1) as pool:
         # If the source is known, its ignore rules load while the stacks are listed.
         early_settings = None
-        if search.sources.is_limited_to_cdkd:
+        if search.coverage.is_limited_to_cdkd:
             early_settings = pool.submit(settings_builder.build, session)
         refs = _select_stacks(search, names, only, all_stacks=options.all_stacks)
 
-    search.sources.print_coverage(refs)
+    search.coverage.print_summary(refs)
     if options.remediates:
-        _refuse_other_regions(session, search.sources.other_regions)
-        search.sources.require_one_source(refs, f"--{options.action}")
+        _refuse_other_regions(session, search.coverage.other_regions)
+        search.coverage.require_one_source(refs, f"--{options.action}")
     elif only:
-        search.sources.require_one_source(refs, "--only")
+        search.coverage.require_one_source(refs, "--only")
 
     groups = []
     for kind, source_refs in group_by(refs, lambda ref: ref.source).items():
@@ -96,7 +96,7 @@ def _select_stacks(
     if not targets:
         return search.select(names, all_stacks=all_stacks)
     owner = search.find_owner(targets, names)
-    search.sources.failures.clear()  # The stack was found, so no other source or region matters.
+    search.coverage.failures.clear()  # The stack was found, so no other source or region matters.
     return [owner]
 
 
@@ -120,7 +120,7 @@ def _warn_about_duplicates(session: CommandSession, refs: Sequence[StackRef]) ->
 
 def _report_unreadable_sources(session: CommandSession, search: StackSearch) -> list[StackReport]:
     reports = []
-    for (kind, region), reason in search.sources.failures.items():
+    for (kind, region), reason in search.coverage.failures.items():
         placeholder = StackRef(f"({SOURCE_NAMES[kind]} stacks)", region, kind)
         reports.append(build_unreadable_report(placeholder, reason, session))
     return reports

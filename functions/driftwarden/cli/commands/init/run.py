@@ -77,9 +77,9 @@ def _find_stack_groups(session: CommandSession, names: Sequence[str]) -> dict[St
     """Load the named stacks of both sources, or all stacks if there is no name."""
     search = StackSearch(session, names)
     refs = search.select(names, all_stacks=not names)
-    if search.sources.failures:
-        raise StateError(" ".join([*search.sources.failures.values(), "To skip a source, use --source."]))
-    search.sources.print_coverage(refs)
+    if search.coverage.failures:
+        raise StateError(" ".join([*search.coverage.failures.values(), "To skip a source, use --source."]))
+    search.coverage.print_summary(refs)
 
     groups: dict[StackRef, list[StackState]] = {}
     for kind, source_refs in group_by(refs, lambda ref: ref.source).items():

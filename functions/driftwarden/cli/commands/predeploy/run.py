@@ -51,8 +51,8 @@ def _select_source(session: CommandSession, local: Sequence[NewStack], region: s
     for name in dict.fromkeys(new.name for new in local):
         with suppress(StateNotFound):
             refs += search.select([name], nested=False)
-    search.sources.print_coverage(refs)
-    return search.open_session(search.sources.require_one_source(refs, "predeploy"))
+    search.coverage.print_summary(refs)
+    return search.open_session(search.coverage.require_one_source(refs, "predeploy"))
 
 
 def _run_check(
