@@ -67,11 +67,13 @@ class StackSearch:
             return self._select_by_names(names, nested=nested)
 
         refs = self.sources.search(_list_stacks)
-        if not refs and not (all_stacks and self.coverage.failures):
+        if all_stacks and self.coverage.failures:
+            return refs
+        if not refs:
             raise self.sources.build_not_found_error("No stack was found.")
         if all_stacks:
             return refs
-        return self._select_by_name(_get_only_name(refs), nested=nested)
+        return self._select_by_name(_get_only_root_name(refs), nested=nested)
 
     def select_one(self, name: str) -> StackRef:
         """Return the one stack that a name selects. Raises like `select`."""
@@ -138,39 +140,49 @@ class StackSearch:
         return list(dict.fromkeys(refs))
 
     def _select_by_name(self, text: str, *, nested: bool) -> list[StackRef]:
-        """Return the stacks of one argument: a finding id, a construct path, or a name or pattern.
-
-        A name that the default region lacks is also searched where Driftwarden's scanners have seen it.
-        """
-        query = StackQuery.parse(
-            text, regions=self._session.regions or (), source=self._session.options.source
-        )
-        if query.account and query.account != self._session.clients.account_id:
-            raise UsageError(f"{text} is in another account. Add --role-arn with a role there.")
-        name = query.name
-        # The account is checked now, and the ids from `_to_stack_ids` have none to match.
-        query = replace(query, account="")
+        """Return the stacks of one argument: a finding id, a construct path, or a name or pattern."""
+        query = self._parse_query(text)
         if is_finding_id(text):
             return [self.find_owner([text])]
+
+        if is_construct_path(query.name):
+            refs = self.sources.search(partial(_select_by_path, query.name, nested))
+        else:
+            refs = self._search_name(query.name, nested=nested)
+        if not refs:
+            raise self.sources.build_not_found_error(self._describe_unknown(query))
+        self._check_unambiguous(query, refs)
+        return refs
+
+    def _parse_query(self, text: str) -> StackQuery:
+        """Parse a stack argument. Raises UsageError if it names another account."""
+        session = self._session
+        query = StackQuery.parse(text, regions=session.regions or (), source=session.options.source)
+        if query.account and query.account != session.clients.account_id:
+            raise UsageError(f"{text} is in another account. Add --role-arn with a role there.")
+        # The account is checked now, and the ids from `_to_stack_ids` have none to match.
+        return replace(query, account="")
+
+    def _search_name(self, name: str, *, nested: bool) -> list[StackRef]:
+        """Search the selected regions, or else those in which Driftwarden's scanners have seen the name."""
 
         def select(store: StackSource, region: str | None) -> Sequence[StackRef]:
             return store.select(name, region, nested=nested)
 
-        if is_construct_path(name):
-            refs = self.sources.search(partial(_select_by_path, name, nested))
-        else:
-            refs = self.sources.search(select) or self.sources.search_recorded_regions(name, select)
-        if not refs:
-            problem = query.describe_unknown(_to_stack_ids(self.sources.list_suggestions()))
-            if is_construct_path(name):
-                problem += " To select a resource, use --only."
-            raise self.sources.build_not_found_error(problem)
+        return self.sources.search(select) or self.sources.search_recorded_regions(name, select)
 
+    def _describe_unknown(self, query: StackQuery) -> str:
+        problem = query.describe_unknown(_to_stack_ids(self.sources.list_suggestions()))
+        if is_construct_path(query.name):
+            problem += " To select a resource, use --only."
+        return problem
+
+    def _check_unambiguous(self, query: StackQuery, refs: Sequence[StackRef]) -> None:
+        has_several_sources = len({ref.source for ref in refs}) > 1
         # A name selects its stack in each region that the user or the deployment's records name.
-        has_regions = self.sources.regions or self.coverage.other_regions
-        if len({ref.source for ref in refs}) > 1 or not has_regions:
+        has_named_regions = self.sources.regions or self.coverage.other_regions
+        if has_several_sources or not has_named_regions:
             query.select(_to_stack_ids(refs))  # Raises UsageError if the name is ambiguous.
-        return refs
 
 
 def identifies_stack(target: str) -> bool:
@@ -183,7 +195,7 @@ def _to_stack_ids(refs: Sequence[StackRef]) -> list[StackId]:
     return [StackId.from_ref(ref, "") for ref in refs]
 
 
-def _get_only_name(stacks: Sequence[StackRef]) -> str:
+def _get_only_root_name(stacks: Sequence[StackRef]) -> str:
     """Return the name of the only root stack, apart from managed ones. Raises UsageError for several."""
     candidates = {ref for ref in stacks if not find_managing_tool(ref)} or set(stacks)
     roots = []
