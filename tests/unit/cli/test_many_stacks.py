@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import pytest
 
-from driftwarden.cli.commands.drift import scan_many
+from driftwarden.cli.commands.drift import batches, scan_many
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
@@ -58,10 +58,10 @@ class FakeScan:
         return [make_report(resource, ref=state.ref) for state in self._states]
 
 
-def _build_source(bucket: FakeStateStore, names: Sequence[str]) -> scan_many.SourceStacks:
+def _build_source(bucket: FakeStateStore, names: Sequence[str]) -> batches.SourceStacks:
     session = SimpleNamespace(store=bucket, clients=None, redactor=None, limits=None)
     refs = [StackRef(name, "eu-west-1") for name in names]
-    return scan_many.SourceStacks(session=cast(CommandSession, session), refs=refs, settings=ScanSettings())
+    return batches.SourceStacks(session=cast(CommandSession, session), refs=refs, settings=ScanSettings())
 
 
 @pytest.fixture(autouse=True)
@@ -78,7 +78,7 @@ def test_loaded_states_are_bounded_by_batch_size() -> None:
         assert report.ref.name == names[consumed]
         buffered.append(bucket.loaded - consumed)
     assert len(buffered) == len(names)
-    assert max(buffered) <= scan_many.RESOURCES_PER_BATCH // RESOURCES + 16
+    assert max(buffered) <= batches.RESOURCES_PER_BATCH // RESOURCES + 16
 
 
 def test_first_preview_does_not_wait_until_all_states_are_loaded() -> None:
@@ -110,8 +110,8 @@ def test_batching_does_not_change_output(
     for number in range(3):
         put_state(f"Shop{number}", {"Queue": build_queue_state(url, VisibilityTimeout=60 + number)})
     single_batch = run("drift", "--all", *options)
-    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(batches, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(batches, "MAX_CONCURRENT_LOADS", 1)
     batched = run("drift", "--all", *options)
     assert single_batch.status == batched.status == 1
     assert _list_report_lines(batched.out) == _list_report_lines(single_batch.out)
@@ -129,8 +129,8 @@ def test_ignore_rule_usage_spans_batches(
     rules = tmp_path / "ignore.toml"
     rule = "[[ignore]]\nlogical_id = '{}'\npath = 'VisibilityTimeout'\nreason = 'tuned'\n"
     rules.write_text(rule.format("Beta") + rule.format("Gone"))
-    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(batches, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(batches, "MAX_CONCURRENT_LOADS", 1)
     result = run("drift", "--all", "--ignore-file", str(rules))
     assert "ignore rule 2 (line 5: tuned) matches nothing" in result.err
     assert "matches nothing" not in result.out
@@ -145,8 +145,8 @@ def _list_report_lines(text: str) -> list[str]:
 def test_interrupted_output_is_invalid_json(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("Alpha", "Beta"):
         put_state(name, {"Queue": build_queue_state(create_queue("orders"))})
-    monkeypatch.setattr(scan_many, "RESOURCES_PER_BATCH", 1)
-    monkeypatch.setattr(scan_many, "MAX_CONCURRENT_LOADS", 1)
+    monkeypatch.setattr(batches, "RESOURCES_PER_BATCH", 1)
+    monkeypatch.setattr(batches, "MAX_CONCURRENT_LOADS", 1)
     real, calls = BatchScan.build_reports, []
 
     def interrupted(*arguments: Any, **options: Any) -> list[StackReport]:

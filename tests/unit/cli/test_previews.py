@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.cli.commands.drift import scan_many
+from driftwarden.cli.commands.drift import batches
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome
@@ -102,7 +102,7 @@ def test_secret_that_only_a_later_stack_identifies_is_masked(
     put_state("Late", {"Queue": build_queue_state(late, Tags=declared)})
     assert SECRET in run("drift", "Early").out, "the first stack alone must not identify the secret"
 
-    monkeypatch.setattr(scan_many, "_EARLY_SHARE", early_share)
+    monkeypatch.setattr(batches, "_EARLY_SHARE", early_share)
     delay_late_stack(monkeypatch)
     result = run("drift", "--all")
     assert result.out.startswith("… Early")

@@ -11,7 +11,8 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from driftwarden.cli.commands.drift import DriftOptions
-from driftwarden.cli.commands.drift.scan_many import SourceStacks, scan_sources
+from driftwarden.cli.commands.drift.batches import SourceStacks
+from driftwarden.cli.commands.drift.scan_many import scan_sources
 from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.lookup.selectors import warn_unmatched_paths
 from driftwarden.cli.session import CommandSession, warn_about_stack

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from driftwarden.aws.error_codes import mentions_denial
 from driftwarden.cli.commands.drift import DriftOptions
+from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.detect import scan_and_report
-from driftwarden.cli.commands.drift.scan_many import SourceStacks
 from driftwarden.cli.commands.drift.settings import SettingsBuilder
 from driftwarden.cli.help import format_current_command
 from driftwarden.cli.lookup.coverage import SOURCE_NAMES
