@@ -86,25 +86,31 @@ class ExpressionEditor:
             case list() if isinstance(old, list) and isinstance(new, list):
                 self._change_list(path, expression, old, new)
             case _:
-                self._replace(path, expression, old, new)
+                self._replace_whole_value(path, expression, old, new)
 
     def _change_map(
         self, path: Path, expression: Any, old: Mapping[str, Any], new: Mapping[str, Any]
     ) -> None:
-        # An id can replace a reference under another key, as when a route gets another kind of target.
+        self._check_added_ids(expression, old, new)
+        for key in {**new, **old}:  # Additions come first, so that the map is never empty.
+            step = (key,)
+            self.change(path + step, get_value(expression, step), get_value(old, step), get_value(new, step))
+
+    def _check_added_ids(self, expression: Any, old: Mapping[str, Any], new: Mapping[str, Any]) -> None:
+        """Refuse a literal id that replaces a reference under another key of a map.
+
+        For example, a route loses `GatewayId: !Ref Gateway` and gets `NatGatewayId: nat-0a1b2c3d`.
+        """
         removed_expressions = [expression.get(key) for key in old if key not in new]
         added_values = [new[key] for key in new if key not in old]
         for text in iter_strings(added_values):
             if is_opaque(text):
                 self._build_expression(text, removed_expressions)  # Refuses the id if a reference is lost.
 
-        for key in {**new, **old}:  # Additions come first, so that the map is never empty.
-            step = (key,)
-            self.change(path + step, get_value(expression, step), get_value(old, step), get_value(new, step))
-
     def _remove(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Remove or empty a value. Inactive branches in it stay, because other stacks need them."""
-        if is_function(expression) or "Fn::If" not in list_inputs(expression):
+        has_conditional_members = not is_function(expression) and "Fn::If" in list_inputs(expression)
+        if not has_conditional_members:
             self.edits.append(Edit(path, new))
         elif isinstance(expression, list):
             self._change_list(path, expression, old, [])
@@ -126,7 +132,7 @@ class ExpressionEditor:
                 elements.append(self._to_expression(value))
         self.edits.append(Edit(path, elements))
 
-    def _replace(self, path: Path, expression: Any, old: Any, new: Any) -> None:
+    def _replace_whole_value(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         if is_hidden(old):
             raise Refusal(
                 "The value comes from a dynamic reference", "Change it in the service that stores it"
@@ -134,7 +140,7 @@ class ExpressionEditor:
 
         has_references = any(is_function(node) for node in iter_nodes(expression))
         if is_json(expression) and isinstance(new, Mapping | list):
-            document = self._change_document(expression, new)
+            document = self._edit_json_text(expression, new)
             written = self._to_expression(document, expression)
         elif has_references and old is not ABSENT and new != []:
             raise Refusal("The value has another shape in AWS, so its references would be lost")
@@ -190,20 +196,14 @@ class ExpressionEditor:
 
     def _replace_function(self, path: Path, expression: Any, old: Any, new: Any) -> None:
         """Write a new expression in place of one that has no single input to change, such as `Fn::Join`."""
-        if is_hidden(old):
-            raise Refusal("The file builds the value from a secret, or from a value that is unknown")
-        is_json_object = isinstance(try_parse_json(old), Mapping)
-        is_multiline = isinstance(old, str) and "\n" in old.strip()
-        if is_json_object or is_multiline or "Fn::Base64" in expression:
-            function = next(iter(expression))
-            raise Refusal(f"The value is a document that {function} builds")
-
+        _check_function_replaceable(expression, old)
         written = self._to_expression(new, expression)
         self.edits.append(Edit(path, written))
 
         lost_inputs = [name for name in list_inputs(expression) if name not in list_inputs(written)]
         if names := [name for name in lost_inputs if name in self._draft.source.parameters]:
-            self.notes.append(f"{format_path(path[1:])} no longer uses the parameter {', '.join(names)}.")
+            location = format_path(path[1:])  # Without `Resources`.
+            self.notes.append(f"{location} no longer uses the parameter {', '.join(names)}.")
 
     def _is_resource_id(self, value: Any) -> bool:
         """Return whether the whole value would be written as a reference to a resource of this stack."""
@@ -256,15 +256,27 @@ class ExpressionEditor:
             for position, value in zip(positions, values, strict=True)
         ]
 
-    def _change_document(self, text: str, new: Any) -> str:
+    def _edit_json_text(self, text: str, new: Any) -> str:
         """Edit the JSON inside a string, so that its layout stays."""
         editor = ExpressionEditor(self._draft, _build_literal)
         document = try_parse_json(text)
         editor.change((), document, document, new)
-        is_editable = text.lstrip().startswith("{") and all(edit.path for edit in editor.edits)
-        if is_editable:
+        is_object = text.lstrip().startswith("{")
+        replaces_whole_document = any(not edit.path for edit in editor.edits)
+        if is_object and not replaces_whole_document:
             return editor.apply(text)
         return json.dumps(new)
+
+
+def _check_function_replaceable(expression: Any, old: Any) -> None:
+    """Refuse to replace a function whose result is secret, unknown or a whole document."""
+    if is_hidden(old):
+        raise Refusal("The file builds the value from a secret, or from a value that is unknown")
+    is_json_object = isinstance(try_parse_json(old), Mapping)
+    is_multiline = isinstance(old, str) and "\n" in old.strip()
+    if is_json_object or is_multiline or "Fn::Base64" in expression:
+        function = next(iter(expression))
+        raise Refusal(f"The value is a document that {function} builds")
 
 
 def _build_literal(value: Any, _old_expression: Any) -> Any:
