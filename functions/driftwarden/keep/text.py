@@ -149,9 +149,8 @@ class TemplateText:
         """Return whether a block map is indented enough to become a list element without moving."""
         first_member = next(iter(node.members.values()), node)
         start = first_member.key_or_dash_start
-        room = len(self._splicer.get_indentation(start)) - len(
-            self._splicer.get_indentation(node.key_or_dash_start)
-        )
+        key_column = len(self._splicer.get_indentation(node.key_or_dash_start))
+        room = len(self._splicer.get_indentation(start)) - key_column
         return room >= len(_DASH) and start == node.start
 
     def _insert(self, parent: Node, key: str | int, value: Any) -> str:

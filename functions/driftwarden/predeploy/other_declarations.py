@@ -29,6 +29,7 @@ class OtherDeclaration(Enum):
     NONE = auto()
     SAME_VALUE = auto()
     DIFFERENT_VALUE = auto()
+    """It declares another value, or one that cannot be confirmed to match."""
 
 
 class WrittenResources(OtherStacks):

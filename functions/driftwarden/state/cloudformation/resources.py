@@ -44,9 +44,8 @@ class StackResources:
         for name, summary in self._summaries.items():
             if logical_ids is not None and name not in logical_ids:
                 continue
-            is_removed = name not in self._template.resources and summary["ResourceStatus"].startswith(
-                "DELETE_"
-            )
+            status = summary["ResourceStatus"]
+            is_removed = name not in self._template.resources and status.startswith("DELETE_")
             if not is_removed:
                 records[name] = self._load_record(name, summary)
         return records

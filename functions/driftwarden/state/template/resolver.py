@@ -80,10 +80,8 @@ class TemplateResolver:
         if not self._has_outdated_output or not record.unknown_values:
             return record
         current = self._current_outputs_resolver.resolve_resource(logical_id)
-        identifying_properties = self._current_outputs_resolver._get_identity(
-            logical_id
-        ).identifying_properties
-        return add_current_outputs(record, current, identifying_properties)
+        identity = self._current_outputs_resolver._get_identity(logical_id)
+        return add_current_outputs(record, current, identity.identifying_properties)
 
     @cached_property
     def _current_outputs_resolver(self) -> TemplateResolver:
