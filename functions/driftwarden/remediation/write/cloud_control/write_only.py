@@ -3,7 +3,7 @@
 `GetResource` omits them, so an update handler would take them to be removed. For each declared write-only
 value, the first case that applies decides:
 
-1. It must not be sent again, such as an optional password (`_is_excluded`): it is left out.
+1. It must not be sent again, such as an optional password: it is left out.
 2. It contains a create-only value: it is left out, with a warning.
 3. A service API returned it: that value is sent.
 4. The template's value is known: it is sent, with a warning.
@@ -12,25 +12,24 @@ value, the first case that applies decides:
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from driftwarden.compare.lossy_text import may_be_damaged
 from driftwarden.compare.rules import WILDCARD
 from driftwarden.compare.template import is_declared
-from driftwarden.compare.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, is_within
+from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
+from driftwarden.remediation.write.cloud_control.write_only_paths import (
+    select_write_only_paths,
+)
+from driftwarden.resources.schema import SchemaPath, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 from driftwarden.secrets.placeholders import find_new_placeholder
-
-_PASSWORD: Final = re.compile(r"Passwords?$")
 
 
 @dataclass(slots=True)
@@ -55,26 +54,15 @@ class WriteOnlyRestorer:
         self._declared = _mark_unknown(record.properties, template, is_lossy=record.has_lossy_text)
         self._optional = [tuple(path.split(".")) for path in handler.resent_if_known]
 
-        paths = []
-        for path in schema.write_only:
-            if not is_declared(record.properties, path) or _is_excluded(path, schema, handler):
-                continue
-            # A field of a write-only object is restored together with that object.
-            if not is_within(path[:-1], schema.write_only):
-                paths.append(path)
-
-        # AWS rejects any operation that adds a create-only value.
-        create_only = [path for path in schema.create_only if is_declared(record.properties, path)]
-        self._unsendable = [path for path in paths if any(is_within(inner, [path]) for inner in create_only)]
-        self._paths = [path for path in paths if path not in self._unsendable]
+        self._paths = select_write_only_paths(record, schema, handler)
 
     def restore(self, model: Model, current: Properties, notes: ModelNotes) -> None:
         """Change `model` in place. Values in `current`, which a service API returned, take precedence."""
-        for path in self._unsendable:
+        for path in self._paths.unsendable:
             notes.warnings.append(f"{'.'.join(path)}: it cannot be read or sent again; check it afterwards")
 
         added = []
-        for path in self._paths:
+        for path in self._paths.sendable:
             self._add_hidden_parent(model, path[:-1])
             try:
                 if self._restore(model, self._declared, path, get_value(current, path)):
@@ -93,7 +81,7 @@ class WriteOnlyRestorer:
         declared = get_value(self._declared, path)
         outer = get_value(model, path[:-1])
         is_hidden_object = isinstance(declared, Mapping) and all(
-            (*path, key) in self._paths for key in declared
+            (*path, key) in self._paths.sendable for key in declared
         )
         if path and is_hidden_object and isinstance(outer, dict):
             outer.setdefault(path[-1], {})
@@ -125,29 +113,6 @@ class WriteOnlyRestorer:
 
 class _UnknownValueError(Exception):
     """A write-only value, or the list element that it belongs to, is unknown."""
-
-
-def _is_excluded(path: SchemaPath, schema: TypeSchema, handler: UpdateHandler) -> bool:
-    """Match what cannot be updated, changes at run time, or is returned under another name."""
-    rules = get_type_rules(schema.name)
-    declared = [tuple(name.split(".")) for name in handler.not_resent]
-    return (
-        is_within(path, (*schema.create_only, *schema.conditional_create_only, *declared))
-        or path in {*rules.service_written, *rules.autoscaled_by, *rules.controlled_by}
-        or path[0] in rules.alternate_names
-        or _is_optional_password(path, schema.root)
-    )
-
-
-def _is_optional_password(path: SchemaPath, root: Shape) -> bool:
-    """Match a password that a service keeps if it is omitted. Sending it would undo a rotation."""
-    shape = root
-    for name in path:
-        if name == WILDCARD:
-            shape = shape.element
-        else:
-            shape = shape.get_field(name)
-    return bool(_PASSWORD.search(path[-1])) and not shape.required
 
 
 def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
