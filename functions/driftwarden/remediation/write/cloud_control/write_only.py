@@ -61,58 +61,78 @@ class WriteOnlyRestorer:
         for path in self._paths.unsendable:
             notes.warnings.append(f"{'.'.join(path)}: it cannot be read or sent again; check it afterwards")
 
-        added = []
+        from_template = []
         for path in self._paths.sendable:
-            self._add_hidden_parent(model, path[:-1])
+            self._add_omitted_parent(model, path[:-1])
             try:
-                if self._restore(model, self._declared, path, get_value(current, path)):
-                    added.append(".".join(path))
+                used_template = _restore_path(model, self._declared, path, get_value(current, path))
+                if used_template:
+                    from_template.append(".".join(path))
             except _UnknownValueError:
                 if path not in self._optional:
                     notes.unknown[path[0]] = f"{'.'.join(path)} is write-only and its value is unknown"
-        if added:
+        if from_template:
             notes.warnings.append(
-                f"{', '.join(added)}: AWS does not return the current value, so the update sends the "
-                "template's, which overwrites any manual change"
+                f"{', '.join(from_template)}: AWS does not return the current value, so the update sends "
+                "the template's, which overwrites any manual change"
             )
 
-    def _add_hidden_parent(self, model: Model, path: SchemaPath) -> None:
+    def _add_omitted_parent(self, model: Model, path: SchemaPath) -> None:
         """Add an object that AWS omits because all of its declared fields are write-only."""
         declared = get_value(self._declared, path)
         outer = get_value(model, path[:-1])
-        is_hidden_object = isinstance(declared, Mapping) and all(
+        is_all_write_only = isinstance(declared, Mapping) and all(
             (*path, key) in self._paths.sendable for key in declared
         )
-        if path and is_hidden_object and isinstance(outer, dict):
+        if path and is_all_write_only and isinstance(outer, dict):
             outer.setdefault(path[-1], {})
-
-    def _restore(self, target: Any, declared: Any, path: SchemaPath, current: Any) -> bool:
-        """Copy the value at `path` from `declared` to `target`. Return whether it was missing."""
-        if declared is UNKNOWN:
-            raise _UnknownValueError
-        name = path[0]
-        rest = path[1:]
-        if name == WILDCARD and isinstance(declared, list) and isinstance(target, list):
-            items = [item for item in declared if item is UNKNOWN or is_declared(item, rest)]
-            pairs = [(_find_element(item, declared, target), item) for item in items]
-            were_missing = [self._restore(element, item, rest, current) for element, item in pairs]
-            return any(were_missing)
-
-        if not (isinstance(target, dict) and isinstance(declared, Mapping) and name in declared):
-            return False
-        if rest:
-            return self._restore(target.get(name), declared[name], rest, current)
-
-        known = _overlay(current, target.get(name, ABSENT))
-        value = _overlay(declared[name], known)
-        if find_new_placeholder(value, known):
-            raise _UnknownValueError
-        target[name] = value
-        return bool(value != known)
 
 
 class _UnknownValueError(Exception):
     """A write-only value, or the list element that it belongs to, is unknown."""
+
+
+def _restore_path(target: Any, declared: Any, path: SchemaPath, service_value: Any) -> bool:
+    """Follow `path` in both the model (`target`) and the template, and fill in the field at its end.
+
+    A `*` in the path, as in `Users.*.Token`, stands for each element of a list.
+
+    Returns:
+        Whether anything was taken from the template.
+
+    Raises:
+        _UnknownValueError: A value is needed but unknown.
+    """
+    if declared is UNKNOWN:
+        raise _UnknownValueError
+
+    name = path[0]
+    rest = path[1:]
+    if name == WILDCARD and isinstance(declared, list) and isinstance(target, list):
+        return _restore_elements(target, declared, rest, service_value)
+    if not (isinstance(target, dict) and isinstance(declared, Mapping) and name in declared):
+        return False
+    if rest:
+        return _restore_path(target.get(name), declared[name], rest, service_value)
+
+    live_value = _fill_missing(target.get(name, ABSENT), fallback=service_value)
+    complete_value = _fill_missing(live_value, fallback=declared[name])
+    if find_new_placeholder(complete_value, live_value):
+        raise _UnknownValueError
+    target[name] = complete_value
+    return bool(complete_value != live_value)
+
+
+def _restore_elements(elements: list[Any], declared: list[Any], path: SchemaPath, service_value: Any) -> bool:
+    """Apply `_restore_path` to each element for which the template declares `path`."""
+    items = [item for item in declared if item is UNKNOWN or is_declared(item, path)]
+    # Pair all elements first, because restoring one changes how well it matches.
+    pairs = [(_find_element(item, declared, elements), item) for item in items]
+
+    used_template = False
+    for element, item in pairs:
+        used_template |= _restore_path(element, item, path, service_value)
+    return used_template
 
 
 def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
@@ -136,12 +156,15 @@ def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
     return resolved
 
 
-def _overlay(base: Any, value: Any) -> Any:
-    """Return `value`, with its missing and masked parts taken from `base`."""
-    if isinstance(base, Mapping) and isinstance(value, Mapping):
-        return {key: _overlay(base.get(key, ABSENT), value.get(key, ABSENT)) for key in {**base, **value}}
-    if value is ABSENT or (base is not ABSENT and is_hidden(value)):
-        return base
+def _fill_missing(value: Any, *, fallback: Any) -> Any:
+    """Return `value`, with its missing and masked parts taken from `fallback`."""
+    if isinstance(fallback, Mapping) and isinstance(value, Mapping):
+        return {
+            key: _fill_missing(value.get(key, ABSENT), fallback=fallback.get(key, ABSENT))
+            for key in {**fallback, **value}
+        }
+    if value is ABSENT or (fallback is not ABSENT and is_hidden(value)):
+        return fallback
     return value
 
 
