@@ -1,0 +1,139 @@
+"""Revert one resource: read it again, check it against the plan, update it, and delete its added children.
+
+A child, such as a topic's subscription, is deleted with a request of its own.
+
+A selected item is withheld if a running deploy may declare it. A removal is blocked if what it may replace
+could not be put back: a role keeps an added policy if restoring its deleted policy has failed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import Outcome
+from driftwarden.remediation.apply.child_removal import ChildRemover, RemovalClientFactory
+from driftwarden.remediation.apply.evidence import check_reverted
+from driftwarden.remediation.apply.notes import add_blocked, add_follow_ups, add_withheld, find_withheld
+from driftwarden.remediation.apply.replanning import PlanNotApplicable, Replanner
+from driftwarden.remediation.apply.writer import ResourceWriter
+from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult
+from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.remediation.plan.policy_copies import select_copies
+from driftwarden.remediation.plan.recreation import prepare_recreation
+from driftwarden.remediation.safeguards.put_backs import PutBackTracker
+from driftwarden.remediation.write.dry_run import AccessCheck
+from driftwarden.scan.resource.additions import Addition
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.settings import ScanSettings
+from driftwarden.scan.stack import rescan_resource
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResourceReverter:
+    """Applies the selected plan items of one resource."""
+
+    scanner: ResourceScanner
+    settings: ScanSettings
+    writer: ResourceWriter
+    get_removal_clients: RemovalClientFactory
+    put_backs: PutBackTracker
+    check_access: AccessCheck | None
+    state_changed: bool
+    """Whether the stack's state was written since the plan was made."""
+
+    def revert(self, job: RevertJob) -> RevertResult:
+        """Return the verified result. Nothing is sent if the resource no longer matches the plan."""
+        record = self.scanner.state.records.get(job.logical_id)
+        if record is None:
+            return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the stack")
+        scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
+        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
+            return _build_unread_result(job, scanned)
+
+        # An item that is no longer a finding must really have its planned value.
+        answer = check_reverted(_list_items_without_finding(job, scanned), scanned)
+        if answer.is_no:
+            return job.build_result(RevertStatus.CHANGED, answer.reason)
+        if not answer.is_yes:
+            return job.build_result(RevertStatus.FAILED, answer.reason)
+
+        return self._revert_sendable_items(job, scanned)
+
+    def _revert_sendable_items(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+        """Revert the items that are neither withheld nor blocked, and explain the others in the result."""
+        withheld = find_withheld(job, scanned)
+        blocked_before = self.put_backs.find_blocked(job.logical_id)
+        sendable = replace(job, paths=job.paths.difference(withheld, blocked_before))
+        if sendable.paths:
+            selected = [item for item in scanned.differences if item.printed_path in sendable.paths]
+            # A policy has a copy in each of its roles. Only those with a selected difference are written.
+            result = self._apply(sendable, select_copies(scanned, selected))
+        else:
+            result = job.build_result(RevertStatus.UNRESOLVABLE)
+
+        result = add_follow_ups(result, sendable)
+        # The update itself may have failed to put something back, which blocks more removals.
+        blocked_after = self.put_backs.find_blocked(job.logical_id)
+        result = add_blocked(result, scanned, blocked_after, skipped=job.paths - sendable.paths)
+        return add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
+
+    def _apply(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+        """Send one update with the changes and the removed values, and then delete the added children."""
+        try:
+            work = Replanner(job, scanned, self.scanner, self.settings, self.check_access).plan()
+        except PlanNotApplicable as error:
+            return job.build_result(error.status, error.reason)
+
+        if work.update is None:
+            return self._finish_without_update(job, scanned, work.children)
+
+        written = self.writer.write(job, scanned, work.update, work.removed_paths)
+        # Record now, because a put-back that failed in this update blocks the removal of children.
+        self.put_backs.record(written.logical_id, written.status, [item.path for item in written.remaining])
+        blocked = self.put_backs.find_blocked(job.logical_id)
+        removable = [child for child in work.children if child.difference.printed_path not in blocked]
+        return self._remove_children(scanned, removable, written)
+
+    def _finish_without_update(
+        self, job: RevertJob, scanned: ResourceScanResult, children: list[Addition]
+    ) -> RevertResult:
+        """No property needs a write. Delete the added children, or else say why nothing was sent."""
+        if children:
+            self.writer.before_write(job.logical_id)
+            return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
+        if self.state_changed:
+            return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
+        answer = check_reverted(job.items, scanned)
+        if not answer.is_yes:
+            return job.build_result(RevertStatus.CHANGED, answer.reason)
+        return job.build_result(RevertStatus.REVERTED, "it already has the expected values; nothing was sent")
+
+    def _remove_children(
+        self, scanned: ResourceScanResult, children: list[Addition], result: RevertResult
+    ) -> RevertResult:
+        if scanned.children is None:
+            return result
+        remover = ChildRemover(
+            read=scanned.children.read,
+            redact=scanned.redact,
+            get_clients=self.get_removal_clients,
+            timeouts=self.writer.timeouts,
+            pause=self.writer.pause,
+            check_stack=self.writer.check_stack,
+        )
+        return remover.remove_all(children, result)
+
+
+def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+    if scanned.resource.outcome is Outcome.DELETED:
+        reason = "the resource was deleted; a new plan shows how to recreate it"
+        return job.build_result(RevertStatus.CHANGED, reason)
+    return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "it could not be read")
+
+
+def _list_items_without_finding(job: RevertJob, scanned: ResourceScanResult) -> list[PlanItem]:
+    reported = {finding.path for finding in scanned.findings if not finding.suppression}
+    return [item for item in job.items if item.path_segments not in reported]
