@@ -15,7 +15,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.compare.context import ComparisonContext
@@ -30,7 +30,8 @@ from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.tags import is_tag_property
 
-_AWS_GRANT: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
+_AWS_ALLOW_POLICY: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
+"""An AWS managed policy whose name does not suggest a denial."""
 
 
 @dataclass(frozen=True)
@@ -39,8 +40,8 @@ class _Change:
 
     record: ResourceState
     path: Path
-    before: Any
-    after: Any
+    live: Any
+    target: Any
 
     @property
     def key(self) -> ItemKey:
@@ -55,7 +56,7 @@ class _Change:
     @cached_property
     def restored_effects(self) -> set[str]:
         """The policy effects, `Allow` or `Deny`, that it brings back. A removal has none."""
-        return _list_extra_effects(self.after, self.before)
+        return _list_extra_effects(self.target, self.live)
 
     @cached_property
     def affects_other_resource(self) -> bool:
@@ -64,7 +65,14 @@ class _Change:
         if declaration and self.property_name in declaration.located_by:
             return True  # These are its targets, such as the `Roles` of an inline policy.
         prop = get_property(self.record.resource_type, self.path[:1])
-        return not self.path or prop.spec.detachable or bool(extract_statements(self.after))
+        return not self.path or prop.spec.detachable or bool(extract_statements(self.target))
+
+
+class _ListGroup(NamedTuple):
+    """Lists of one resource whose elements can replace each other, such as a role's two lists of policies."""
+
+    owner: ResourceState
+    names: Collection[str]
 
 
 def find_required_put_backs(
@@ -84,59 +92,52 @@ def find_required_put_backs(
 
 def _find_replaced(context: ComparisonContext, removal: _Change, changes: list[_Change]) -> list[ItemKey]:
     """Return the put-backs of the values that the removed value may have replaced."""
-    removed = _list_extra_effects(removal.before, removal.after)
-    candidates = [change for change in changes if change.restored_effects & removed]
-    if not candidates:
+    removed_effects = _list_extra_effects(removal.live, removal.target)
+    put_backs = [change for change in changes if change.restored_effects & removed_effects]
+    if not put_backs:
         return []
 
-    lists = list(_iter_affected_lists(context, removal))
+    groups = list(_iter_affected_groups(context, removal))
     replaced = []
-    for change in candidates:
-        if _names_removed_child(change, removal) or any(
-            _restores_element(context, change, parent, names) for parent, names in lists
-        ):
-            replaced.append(change.key)
+    for put_back in put_backs:
+        uses_removed_child = _names_removed_child(put_back, removal)
+        if uses_removed_child or any(_restores_element(context, put_back, group) for group in groups):
+            replaced.append(put_back.key)
     return replaced
 
 
-def _restores_element(
-    context: ComparisonContext, change: _Change, parent: ResourceState, names: Collection[str]
-) -> bool:
-    if change.record is parent:
-        return change.property_name in names
-    return change.affects_other_resource and _adds_to(context, change.record, parent, names)
+def _restores_element(context: ComparisonContext, put_back: _Change, group: _ListGroup) -> bool:
+    """Return whether a put-back adds to the lists, directly or through a resource such as a policy."""
+    if put_back.record is group.owner:
+        return put_back.property_name in group.names
+    return put_back.affects_other_resource and _supplies_element(context, put_back.record, group)
 
 
-def _iter_affected_lists(
-    context: ComparisonContext, removal: _Change
-) -> Iterator[tuple[ResourceState, Collection[str]]]:
-    """Yield each resource that loses something, with the names of the lists that could replace it."""
-    record = removal.record
-    alternatives = (names for names in _get_interchangeable_lists(record) if removal.property_name in names)
-    yield record, next(alternatives, (removal.property_name,))
+def _iter_affected_groups(context: ComparisonContext, removal: _Change) -> Iterator[_ListGroup]:
+    """Yield the groups of lists that lose something through a removal."""
+    yield _get_group(removal.record, removal.property_name)
 
     # If a policy loses statements, so do its principals.
-    if extract_statements(removal.after):
-        for parent in context.siblings.values():
-            for names in _get_interchangeable_lists(parent):
-                if _adds_to(context, record, parent, names):
-                    yield parent, names
+    if extract_statements(removal.target):
+        for principal in context.siblings.values():
+            for group in _list_groups(principal):
+                if _supplies_element(context, removal.record, group):
+                    yield group
 
 
-def _adds_to(
-    context: ComparisonContext, sibling: ResourceState, parent: ResourceState, names: Collection[str]
-) -> bool:
-    """Return whether a resource is, or declares, an element of the parent's named lists or children."""
+def _supplies_element(context: ComparisonContext, sibling: ResourceState, group: _ListGroup) -> bool:
+    """Return whether a resource is, or declares, an element of the group's properties or children."""
+    parent = group.owner
     sibling_only = replace(context, siblings={sibling.logical_id: sibling})
     if spec := find_parent_type(parent.resource_type):
         for collection in spec.children:
-            if collection.name not in names:
+            if collection.name not in group.names:
                 continue
             # An empty listing lacks exactly the children that the sibling declares.
             if ChildMatcher(collection, parent, sibling_only, sibling_only.region).find_missing([]):
                 return True
 
-    for name in names:
+    for name in group.names:
         if list_owning_siblings(parent, sibling_only, get_property(parent.resource_type, (name,))):
             return True
         if any(refers_to(value, sibling) for value in list_or_empty(parent.properties.get(name))):
@@ -144,17 +145,29 @@ def _adds_to(
     return False
 
 
-def _names_removed_child(change: _Change, removal: _Change) -> bool:
+def _names_removed_child(put_back: _Change, removal: _Change) -> bool:
     """Return whether a live value names the removed child, as a route names an added authorizer."""
-    is_named = len(removal.path) > 1 and str(removal.path[1]) in iter_strings(change.before)
-    return is_named and any(refers_to(value, removal.record) for value in change.record.properties.values())
+    if len(removal.path) <= 1:
+        return False
+    child_id = str(removal.path[1])  # A child's path is its collection and its id.
+    if child_id not in iter_strings(put_back.live):
+        return False
+    return any(refers_to(value, removal.record) for value in put_back.record.properties.values())
 
 
-def _get_interchangeable_lists(record: ResourceState) -> tuple[tuple[str, ...], ...]:
+def _get_group(record: ResourceState, name: str) -> _ListGroup:
+    """Return the group of a list. One without alternatives is a group of its own."""
+    for group in _list_groups(record):
+        if name in group.names:
+            return group
+    return _ListGroup(record, (name,))
+
+
+def _list_groups(record: ResourceState) -> list[_ListGroup]:
     declaration = get_declaration(record.resource_type)
     if not declaration:
-        return ()
-    return declaration.alternatives
+        return []
+    return [_ListGroup(record, names) for names in declaration.alternatives]
 
 
 def _list_extra_effects(value: Any, other: Any) -> set[str]:
@@ -163,6 +176,6 @@ def _list_extra_effects(value: Any, other: Any) -> set[str]:
         return {str(item.get("Effect")) for item in find_uncovered(statements, extract_statements(other))}
     if value is ABSENT or (isinstance(value, list) and all(item in list_or_empty(other) for item in value)):
         return set()
-    if _AWS_GRANT.match(str(value)):
+    if _AWS_ALLOW_POLICY.match(str(value)):
         return {"Allow"}
     return {"Allow", "Deny"}
