@@ -26,8 +26,8 @@ from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.removal_edits import RemovalEdit, ValueEdit, apply_edits
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
+from driftwarden.remediation.safeguards.initial_values import is_initial
 from driftwarden.remediation.safeguards.preconditions import find_blockers
-from driftwarden.remediation.safeguards.snapshot_values import is_initial
 from driftwarden.remediation.write.dependents import Dependent, add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker, DryRun, DryRunner

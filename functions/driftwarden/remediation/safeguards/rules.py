@@ -22,10 +22,10 @@ from driftwarden.core.model import ABSENT, ResourceState, SecretText, SeverityLe
 from driftwarden.core.property_paths import map_leaves, overlaps
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
+from driftwarden.remediation.safeguards.initial_values import is_initial
 from driftwarden.remediation.safeguards.live_values import LiveValueChecker
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.patterns import gains_blocking_field
-from driftwarden.remediation.safeguards.snapshot_values import is_initial
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import find_recreation
 from driftwarden.resources.spec.policy_targets import EMPTY_POLICY

@@ -11,17 +11,17 @@ declaration, so it is trusted.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
-from driftwarden.compare.elements import get_element, get_property, has_pairs, replace_element
+from driftwarden.compare.elements import replace_element
 from driftwarden.compare.rules import get_root_context
 from driftwarden.compare.stack_tags import add_stack_tags
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT, UNKNOWN, Path
-from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
+from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import overlaps
+from driftwarden.remediation.safeguards.initial_values import find_initial_value, is_initial
 from driftwarden.remediation.safeguards.snapshot_limits import is_allowed_value, select_fields
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -50,30 +50,6 @@ def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool
         if other.kind is difference.kind or other.expected is not ABSENT:
             return False
     return True
-
-
-def is_initial(difference: Difference) -> bool:
-    """Return whether `choose_target` chose AWS's initial value, for lack of any other."""
-    is_undeclared = difference.kind is Kind.UNDECLARED and difference.source is Source.NONE
-    return is_undeclared and difference.expected is not ABSENT
-
-
-def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
-    """Return the value at a path that AWS sets when it creates the resource, or ABSENT if it is not known."""
-    record = result.record
-    for length in range(len(path), 0, -1):
-        parent = path[:length]
-        prop = get_property(record.resource_type, parent)
-        # An initial value describes an object that the template omits entirely, so skip a declared one.
-        # Key-value pairs are independent of each other, so theirs always applies.
-        is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
-        if is_omitted and prop.spec.initial_value is not ABSENT:
-            initial = replace_value({}, parent, prop.get_initial_value(resource=result.live))
-            value = get_element(record.resource_type, initial, path)
-            if UNKNOWN in iter_nodes(value):
-                return ABSENT
-            return value
-    return ABSENT
 
 
 def describe_earlier_value(result: ResourceScanResult, difference: Difference) -> str:

@@ -19,7 +19,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import get_value, overlaps
-from driftwarden.remediation.safeguards.snapshot_values import find_initial_value, find_snapshot_refusal
+from driftwarden.remediation.safeguards.initial_values import find_initial_value
+from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult

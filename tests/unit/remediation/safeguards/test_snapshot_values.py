@@ -16,13 +16,12 @@ from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResourcePlan
+from driftwarden.remediation.safeguards.initial_values import find_initial_value, is_initial
 from driftwarden.remediation.safeguards.snapshot_values import (
     SNAPSHOT_LABEL,
     describe_earlier_value,
-    find_initial_value,
     find_snapshot_refusal,
     is_from_snapshot,
-    is_initial,
 )
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.resource.result import ResourceScanResult
