@@ -16,7 +16,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 
 def is_initial(difference: Difference) -> bool:
-    """Return whether `choose_target` chose AWS's initial value, for lack of any other."""
+    """Return whether the planner expects AWS's initial value, because no baseline has another."""
     is_undeclared = difference.kind is Kind.UNDECLARED and difference.source is Source.NONE
     return is_undeclared and difference.expected is not ABSENT
 

@@ -11,7 +11,7 @@ declaration, so it is trusted.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.compare.elements import replace_element
 from driftwarden.compare.rules import get_root_context
@@ -19,7 +19,7 @@ from driftwarden.compare.stack_tags import add_stack_tags
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.safeguards.initial_values import find_initial_value, is_initial
 from driftwarden.remediation.safeguards.snapshot_limits import is_allowed_value, select_fields
@@ -34,21 +34,22 @@ SNAPSHOT_LABEL: Final = "the expected value comes from the scanner's snapshot, n
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
     """Return whether undoing a difference relies on the snapshot."""
     if result.without_snapshot is None:
+        return False  # The scan used no snapshot.
+
+    # The planner, not the scan, fills in an initial value or the properties of a deleted resource.
+    as_scanned = difference
+    is_deleted_resource = not difference.path
+    if is_initial(difference) or is_deleted_resource:
+        as_scanned = replace(difference, expected=ABSENT)
+    return not any(_confirms(trusted, as_scanned) for trusted in result.without_snapshot)
+
+
+def _confirms(trusted: Difference, difference: Difference) -> bool:
+    """Return whether a difference that was found without the snapshot calls for the same write."""
+    if trusted.suppression or (trusted.path, trusted.expected) != (difference.path, difference.expected):
         return False
-
-    expected = difference.expected
-    # The planner, not the scan, fills in an initial value or the properties of a deleted resource. So look
-    # for the difference as the scan reported it.
-    if is_initial(difference) or not difference.path:
-        expected = ABSENT
-
-    for other in result.without_snapshot:
-        if other.suppression or (other.path, other.expected) != (difference.path, expected):
-            continue
-        # With no expected value, the kinds must match too, because the kind decides whether this is a removal
-        # that needs separate approval.
-        if other.kind is difference.kind or other.expected is not ABSENT:
-            return False
+    if trusted.expected is ABSENT:
+        return trusted.kind is difference.kind  # The kind decides whether a removal needs separate approval.
     return True
 
 
@@ -84,30 +85,37 @@ def _may_write(result: ResourceScanResult, scanner: ResourceScanner, difference:
     if any(item.suppression for item in trusted):
         return False
 
-    # To write the initial value is as safe as to remove the value.
-    if difference.expected == find_initial_value(result, difference.path):
-        difference = replace(difference, expected=ABSENT)
+    target = difference.expected
+    if target == find_initial_value(result, difference.path):
+        target = ABSENT  # To write the initial value is as safe as to remove the value.
 
-    is_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in trusted)
-    if is_extra and difference.expected is ABSENT:
+    is_known_extra = any((item.path, item.expected) == (difference.path, ABSENT) for item in trusted)
+    if is_known_extra and target is ABSENT:
         return True
-    return _is_allowed_difference(result, scanner, difference)
+    return _is_within_limits(result, scanner, difference.path, target)
 
 
-def _is_allowed_difference(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> bool:
-    """Apply the write to its top-level property, and check the result against the template."""
+def _is_within_limits(result: ResourceScanResult, scanner: ResourceScanner, path: Path, target: Any) -> bool:
+    """Put `target` into a copy of its top-level property, and check the result against the template."""
     record = result.record
-    live = result.live or {}
-    name = str(item.path[0])
+    name = str(path[0])
     prop = get_root_context(record.resource_type).get_child(name)
 
-    # The scanned record adds what the template implies.
-    properties = {**record.properties, **scanner.state.records[record.logical_id].properties}
-    record = replace(record, properties=properties, observed=None)
-    tags = [(name, key) for key in record.stack_tags if prop.is_resource_tags]
-    record = replace(record, properties=add_stack_tags(record, tags))
-    template = resolve_baseline(record, scanner.state, scanner.resolver).values
+    stack_tags = [(name, key) for key in record.stack_tags if prop.is_resource_tags]
+    template = _resolve_template(record, scanner, stack_tags)
     declared = select_fields([template], (name, *get_aliases(record.resource_type, name)))
 
-    written = replace_element(record.resource_type, live, item.path, item.expected)
+    live = result.live or {}
+    written = replace_element(record.resource_type, live, path, target)
     return is_allowed_value(prop, live.get(name, ABSENT), written.get(name, ABSENT), declared)
+
+
+def _resolve_template(
+    scanned: ResourceState, scanner: ResourceScanner, stack_tags: list[tuple[str, str]]
+) -> Properties:
+    """Return what the template declares or implies, with the stack tags at these paths."""
+    # The scanned record adds what the template implies to the stored one.
+    stored = scanner.state.records[scanned.logical_id]
+    declared = replace(scanned, properties={**scanned.properties, **stored.properties}, observed=None)
+    tagged = replace(declared, properties=add_stack_tags(declared, stack_tags))
+    return resolve_baseline(tagged, scanner.state, scanner.resolver).values
