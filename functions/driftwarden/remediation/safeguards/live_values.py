@@ -14,6 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.compare.children import ChildMatcher
 from driftwarden.compare.elements import get_property, replace_element
+from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.siblings.owned import list_owning_siblings, list_shared_lists
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
@@ -30,6 +31,7 @@ from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.warnings import CARRIES_TRAFFIC, RevertWarning
+from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 
@@ -59,13 +61,14 @@ class LiveValueChecker:
         self._result = result
         self._scanner = scanner
         self._deletions = deletions
-        self._lacks_child: dict[ChildCollection, bool] = {}
+        self._missing_child_cache: dict[ChildCollection, bool] = {}
 
     def iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against losing the live value, in order of precedence. Only one is used."""
         name = ".".join(map(str, difference.path))
         live = difference.live
         expected = difference.expected
+        is_removal = expected is ABSENT
 
         if loses_deny_statement(live, expected) or loses_blocking_field(name, live, expected):
             yield _DENIES
@@ -74,16 +77,17 @@ class LiveValueChecker:
         if difference.is_foreign.is_unknown and not difference.is_foreign.awaits_deployment:
             yield _UNKNOWN_OWNER
         if difference.kind is Kind.ADDITION:
-            yield from self._check_child(difference)
-        elif difference.expected is ABSENT:
-            yield from self._check_attachment(difference)
-        if difference.expected is ABSENT and self._replaces_deleted_target(difference):
+            yield from self._check_added_child(difference)
+        elif is_removal:
+            yield from self._check_extra_value(difference)
+        if is_removal and self._replaces_deleted_target(difference):
             yield _REPLACES
         yield from self._check_declared_warning(difference)
         if loses_tool_marker(name, live, expected):
             yield _HAS_TOOL_MARKER
 
     def _check_declared_warning(self, difference: Difference) -> Iterator[Safeguard]:
+        """Yield the safeguard that the resource type declares for this change of the property."""
         resource_type = self._result.record.resource_type
         live = self._result.live or {}
         name = str(difference.path[0])
@@ -94,48 +98,63 @@ class LiveValueChecker:
                 reopens_access = prop.warn.safeguard != CARRIES_TRAFFIC
                 yield Safeguard(prop.warn.safeguard, SeverityLevel.HIGH, prop.warn.text, reopens_access)
 
-    def _check_child(self, difference: Difference) -> Iterator[Safeguard]:
+    def _check_added_child(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against deleting an added child, such as a subscription."""
         if (children := self._result.children) is None:
             return
         collection = children.additions[difference.path].collection
-        context = self._scanner.context
         if list_denials((self._result.live or {}).get("Policies")) and collection.name == "Members":
             yield _DENIES  # A group's denials apply to its members.
-        if collection not in self._lacks_child:
-            listed = children.read.list_children(collection)
-            self._lacks_child[collection] = any(
-                ChildMatcher(collection, self._result.record, resources, context.region).find_missing(listed)
-                for resources in (context, context.other_stacks)
-            )
-        if self._lacks_child[collection]:
+        if self._has_missing_child(children.read, collection):
             yield _REPLACES
-        if not isinstance(collection.removal, str) and not collection.removal.allows_bulk_revert:
+        if isinstance(collection.removal, str):
+            return  # The text says why such a child is never deleted.
+        if not collection.removal.allows_bulk_revert:
             reason = "it may carry traffic or cannot be recreated identically"
             yield Safeguard(reason, SeverityLevel.HIGH, collection.removal.warning)
 
-    def _check_attachment(self, difference: Difference) -> Iterator[Safeguard]:
+    def _has_missing_child(self, read: ChildReadContext, collection: ChildCollection) -> bool:
+        """Return whether AWS lacks a child that this stack or another one declares."""
+        if collection not in self._missing_child_cache:
+            context = self._scanner.context
+            listed = read.list_children(collection)
+            self._missing_child_cache[collection] = any(
+                ChildMatcher(collection, self._result.record, resources, context.region).find_missing(listed)
+                for resources in (context, context.other_stacks)
+            )
+        return self._missing_child_cache[collection]
+
+    def _check_extra_value(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against removing an extra value, such as a policy attached to a role."""
         record = self._result.record
         live = self._result.live or {}
-        context = self._scanner.context
         prop = get_property(record.resource_type, (difference.parent or difference).path)
-        if prop.schema_path in prop.rules.detachable and list_denials(live.get("PolicyDocument")):
-            yield _DENIES  # The resource is the policy, and the element is a principal.
+        is_detachment = prop.schema_path in prop.rules.detachable
+        if is_detachment and list_denials(live.get("PolicyDocument")):
+            yield _DENIES  # The resource is a policy, whose denials would no longer apply to the principal.
         if isinstance(difference.live, str) and _CUSTOMER_POLICY.match(difference.live):
             yield from self._check_managed_policy(difference.live)
-        # The rest applies only to lists to which other resources of the stack add elements.
-        if prop.schema_path not in prop.rules.owned_by:
-            return
 
-        # An inline policy can replace a managed one, and the reverse.
-        shared = [prop, *list_shared_lists(record)]
-        owners = (sibling for other in shared for sibling in list_owning_siblings(record, context, other))
-        if any(self._deletions.is_deleted(s.logical_id) for s in owners if not is_skipped(s.resource_type)):
+        other_resources_add_elements = prop.schema_path in prop.rules.owned_by
+        if other_resources_add_elements and self._has_deleted_attachment(prop):
             yield _REPLACES
 
+    def _has_deleted_attachment(self, prop: PropertyContext) -> bool:
+        """Return whether a resource that adds to this one's lists, such as a role's policy, was deleted."""
+        record = self._result.record
+        # An inline policy can replace a managed one, and the reverse, so check all such lists.
+        for shared_list in (prop, *list_shared_lists(record)):
+            for sibling in list_owning_siblings(record, self._scanner.context, shared_list):
+                if not is_skipped(sibling.resource_type) and self._deletions.is_deleted(sibling.logical_id):
+                    return True
+        return False
+
     def _replaces_deleted_target(self, difference: Difference) -> bool:
-        """Return whether a related value is not restored, because it names a deleted resource."""
+        """Return whether the value may stand in for one that names a deleted resource.
+
+        For example, a role's managed policy was deleted, so a revert cannot attach it again. An added inline
+        policy may replace it. The lists to which other resources can add all count as related.
+        """
         record = self._result.record
         shared = {prop.name for prop in list_shared_lists(record)}
         name = difference.path[0]
