@@ -1,10 +1,7 @@
 """Work out where and how cdkd's `state.json` stores an accepted live value.
 
-Terms:
-    capture: The properties that cdkd read after the deploy (`observedProperties`, or `record.observed`).
-    baseline: What an edit changes: the capture or, without one, the declared `properties`.
-    uncaptured: cdkd did not read the property.
-    sibling element: A list element that another resource declares, such as a separate ingress rule.
+An edit changes the resource's baseline. That is `observedProperties` (`record.observed`), which cdkd captured
+from AWS after the deploy, or else the declared `properties`.
 """
 
 from __future__ import annotations
@@ -56,7 +53,8 @@ def plan_edit(result: ResourceScanResult, scanner: ResourceScanner, item: Differ
         return None
     if item.target and has_unequal_copies(result):
         return None  # The state has one document for all roles of a policy, but their copies differ.
-    if item.parent:
+    is_element = item.parent is not None
+    if is_element:
         return StateEdit(path=item.path, value=item.live)
     return _locate_edit(result, scanner, item)
 
@@ -67,14 +65,7 @@ def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change:
     A change can be inside a JSON string or below a missing key. The edit then replaces the nearest ancestor
     that the baseline can store.
     """
-    path: tuple[str, ...] = ()
-    properties: Any = resource.record.baseline
-    for step in change.path:
-        if not isinstance(properties, Mapping) or not isinstance(step, str):
-            break
-        name = _find_key_ignoring_case(properties, step)
-        path = (*path, name)
-        properties = properties.get(name, ABSENT)
+    path = _find_storable_path(resource.record.baseline, change.path)
     if len(path) == len(change.path):
         return StateEdit(path=path, value=_drop_sibling_elements(resource, scanner, change))
 
@@ -84,6 +75,19 @@ def _locate_edit(resource: ResourceScanResult, scanner: ResourceScanner, change:
             return StateEdit(path=path, value=ABSENT)
         live = live.get(step, ABSENT)
     return StateEdit(path=path, value=live)
+
+
+def _find_storable_path(baseline: Mapping[str, Any], path: Path) -> Path:
+    """Return the part of a path that leads through the baseline's objects, in the baseline's spelling."""
+    keys = []
+    value: Any = baseline
+    for step in path:
+        if not isinstance(value, Mapping) or not isinstance(step, str):
+            break
+        key = _find_key_ignoring_case(value, step)
+        keys.append(key)
+        value = value.get(key, ABSENT)
+    return tuple(keys)
 
 
 def _find_key_ignoring_case(properties: Mapping[str, Any], name: str) -> str:
@@ -102,6 +106,7 @@ def _get_live_property(resource: ResourceScanResult, name: str) -> Any:
 
 
 def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> Any:
+    """Return the live value without the elements that other resources declare, such as ingress rules."""
     if not isinstance(change.live, list) or resource.resolved_baseline is None:
         return change.live
     differ = ResourceDiffer.from_record(resource.record, resource.resolved_baseline.values, scanner.context)
@@ -111,20 +116,25 @@ def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanne
 
 def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, edit: StateEdit) -> str:
     """Return why a live value must not be stored in the state, or ""."""
-    path = edit.path
-    value = edit.value
-    siblings = get_value(replace_element(record.resource_type, record.baseline, path, value), path[:-1])
-    writes = {path: value}
-    if isinstance(siblings, list):
-        # The state stores a list as a whole.
-        writes = {path[:-1]: siblings, path: ABSENT}
-    for target, written in writes.items():
-        recorded = get_nested_value(record.baseline, target)
-        if reason := check_state_write(record, target, recorded, written, baseline.redactor):
+    for write in _list_writes_to_check(record, edit):
+        recorded = get_nested_value(record.baseline, write.path)
+        if reason := check_state_write(record, write.path, recorded, write.value, baseline.redactor):
             return reason
-    if mask_value(path, value, baseline, record) != value:
+    if mask_value(edit.path, edit.value, baseline, record) != edit.value:
         return "the value in AWS may be a secret; put a reference into the template and deploy"
     return ""
+
+
+def _list_writes_to_check(record: ResourceState, edit: StateEdit) -> list[StateEdit]:
+    edited = replace_element(record.resource_type, record.baseline, edit.path, edit.value)
+    parent = get_value(edited, edit.path[:-1])
+    if not isinstance(parent, list):
+        return [edit]
+
+    # The state stores a list as a whole. The element's path is checked too, because its key may be a secret.
+    whole_list = StateEdit(path=edit.path[:-1], value=parent)
+    path_only = StateEdit(path=edit.path, value=ABSENT)
+    return [whole_list, path_only]
 
 
 def edit_baseline(
@@ -141,38 +151,45 @@ def edit_baseline(
 
 
 def _get_stored_value(record: ResourceState, edit: StateEdit) -> Any:
-    """Return the value for `state.json`, or ABSENT if only the acceptance records it.
-
-    `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
-    """
-    name = str(edit.path[0])
+    """Return the value for `state.json`, or ABSENT if only the acceptance records it."""
     parent = edit.path[:-1]
     if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
         return ABSENT  # A list of only this element would lack the declared ones.
 
-    is_child = name in get_root_context(record.resource_type).rules.defined_children
-    is_uncaptured = record.observed is not None and name not in record.observed
-    cdkd_may_not_read = is_child or (is_uncaptured and record.provisioned_by != "cc-api")
-    is_emptied = edit.path == (name,) and _is_empty_and_uncaptured(record, name, edit.value)
-    if edit.value is ABSENT or cdkd_may_not_read or is_emptied:
+    # `cdkd drift` compares every property in the baseline, and reports one that it does not read as removed.
+    name = str(edit.path[0])
+    is_emptied = edit.path == (name,) and _is_empty_and_never_captured(record, name, edit.value)
+    if edit.value is ABSENT or _may_be_unread_by_cdkd(record, name) or is_emptied:
         return ABSENT
     return to_json_value(edit.value)
 
 
+def _may_be_unread_by_cdkd(record: ResourceState, name: str) -> bool:
+    lists_child_resources = name in get_root_context(record.resource_type).rules.defined_children
+    if lists_child_resources:
+        return True
+    uses_cloud_control = record.provisioned_by == "cc-api"
+    is_missing_from_capture = record.observed is not None and name not in record.observed
+    return is_missing_from_capture and not uses_cloud_control
+
+
 def merge_removals(record: ResourceState, edits: list[StateEdit]) -> Iterator[StateEdit]:
-    """Turn edits that remove all entries of an uncaptured property into edits of the property itself."""
+    """Turn edits that empty a property which cdkd never captures into edits of the property itself.
+
+    `edit_baseline` then drops the property, instead of leaving an empty list or map in the state.
+    """
     accepted = record.baseline
     for edit in edits:
         accepted = replace_element(record.resource_type, accepted, edit.path, edit.value)
     for edit in edits:
         name = str(edit.path[0])
         value = accepted.get(name)
-        if _is_empty_and_uncaptured(record, name, value):
+        if _is_empty_and_never_captured(record, name, value):
             yield StateEdit(path=(name,), value=value)
         else:
             yield edit
 
 
-def _is_empty_and_uncaptured(record: ResourceState, name: str, value: Any) -> bool:
+def _is_empty_and_never_captured(record: ResourceState, name: str, value: Any) -> bool:
     root = get_record_context(record)
     return value in ({}, []) and name in root.rules.never_captured
