@@ -2,15 +2,13 @@
 
 For example, someone renames the secret variable `A` to `B`. The template does not mark `B` as secret. Because
 `A` is missing, every new or changed variable is masked.
-
-A `SecretMask` is a tree of secret paths. For a list, `elements` holds each expected element with its mask,
-and `safe_elements` are the expected values without a secret.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
@@ -19,6 +17,7 @@ from driftwarden.core.model import ABSENT, Properties
 from driftwarden.secrets.aliases import get_ignoring_case
 from driftwarden.secrets.mask import (
     FULL_MASK,
+    ElementIndex,
     RecordedElement,
     SecretMask,
     index_by_identity,
@@ -36,21 +35,29 @@ def mask_moved_secrets(baseline: ResolvedBaseline, resource_type: str, live: Pro
 
 
 def _widen(prop: PropertyContext, mask: SecretMask, expected: Any, live: Any) -> SecretMask:
-    """Return the mask, extended to the changed entries of each map that has lost a secret entry."""
+    """Return the mask of a value, extended to wherever its missing secrets may be now."""
     expected = try_parse_json(expected)
     live = try_parse_json(live)
     if isinstance(live, list):
         return _widen_list(prop, mask, live)
-    if not (isinstance(expected, Mapping) and isinstance(live, Mapping)):
-        return mask
+    if isinstance(expected, Mapping) and isinstance(live, Mapping):
+        return _widen_map(prop, mask, expected, live)
+    return mask
+
+
+def _widen_map(prop: PropertyContext, mask: SecretMask, expected: Properties, live: Properties) -> SecretMask:
     fields = {
         name: _widen(prop.get_child(name), child, expected.get(name), get_ignoring_case(live, name))
         for name, child in mask.fields.items()
     }
-    # Only entries with user-defined names: AWS omits many secret fields of a schema, such as passwords.
-    if any(prop.get_child(name).is_free_form and not live.get(name) for name in fields):
-        changed = (name for name, value in live.items() if str(value) != str(expected.get(name, ABSENT)))
-        fields |= {name: FULL_MASK for name in changed if prop.get_child(name).is_free_form}
+
+    # Only entries with user-defined names count: AWS omits many secret fields of a schema, such as passwords.
+    has_lost_secret = any(prop.get_child(name).is_free_form and not live.get(name) for name in mask.fields)
+    if has_lost_secret:
+        for name, value in live.items():
+            is_changed = str(value) != str(expected.get(name, ABSENT))
+            if is_changed and prop.get_child(name).is_free_form:
+                fields[name] = FULL_MASK
     return replace(mask, fields=fields)
 
 
@@ -59,25 +66,34 @@ def _widen_list(prop: PropertyContext, mask: SecretMask, live: list[Any]) -> Sec
 
     A new live element needs none, because it already gets the masks of all recorded elements.
     """
-    # Without an identifying field, `get("")` is None for all elements, so all count as having the same name.
-    name_field = ""
-    if indexed := index_by_identity(mask.elements):
-        name_field = indexed.name_field
-    changed = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
+    index = index_by_identity(mask.elements)
+    # A live element that equals a recorded one without a secret ("safe") cannot have received a secret.
+    candidates = [item for item in live if isinstance(item, Mapping) and item not in mask.safe_elements]
+    no_longer_safe = [value for value in mask.safe_elements if value not in live]
+
     added: list[RecordedElement] = []
-    for element in mask.elements:
-        if element.mask is None or not isinstance(element.value, Mapping):
+    for recorded in mask.elements:
+        if recorded.mask is None or not isinstance(recorded.value, Mapping):
             continue
-        same_name = [item for item in changed if item.get(name_field) == element.value.get(name_field)]
-        masks = [_widen(prop.element, element.mask, element.value, item) for item in same_name or changed]
-        # If a live element of this name needs no wider mask, the secret is still in place.
-        if element.mask not in masks or not same_name:
-            added.append(RecordedElement(element.value, merge_all_masks(masks)))
-        if not same_name:
+        widen_for = partial(_widen, prop.element, recorded.mask, recorded.value)
+        if same_name := _select_same_name(candidates, recorded.value, index):
+            masks = [widen_for(item) for item in same_name]
+            is_secret_in_place = recorded.mask in masks
+            if not is_secret_in_place:
+                added.append(RecordedElement(recorded.value, merge_all_masks(masks)))
+        else:
             # The secret element is gone, so any changed element may hold its value now.
-            added += (
-                RecordedElement(other, element.mask) for other in mask.safe_elements if other not in live
-            )
+            added.append(RecordedElement(recorded.value, merge_all_masks(map(widen_for, candidates))))
+            added += (RecordedElement(value, recorded.mask) for value in no_longer_safe)
 
     masked = [element for element in added if element.mask]
     return replace(mask, elements=(*mask.elements, *masked))
+
+
+def _select_same_name(
+    candidates: list[Properties], recorded: Properties, index: ElementIndex | None
+) -> list[Properties]:
+    """Return the live elements with a recorded one's name, or all of them if the elements have no names."""
+    if index is None:
+        return candidates
+    return [item for item in candidates if item.get(index.name_field) == recorded[index.name_field]]
