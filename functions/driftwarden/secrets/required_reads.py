@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Final
 
 from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -27,6 +28,9 @@ from driftwarden.secrets.references import (
     may_contain_secrets,
 )
 
+NOT_READ_YET: Final[Properties] = {}
+"""The live properties to assume before a read: no write-only value was returned."""
+
 
 def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
     """Return the distinct dynamic references in a resource's template and observed properties."""
@@ -36,15 +40,10 @@ def get_record_tokens(record: ResourceState) -> tuple[str, ...]:
     return tuple(dict.fromkeys(token for properties in property_maps for token in iter_tokens(properties)))
 
 
-def get_needed_tokens(record: ResourceState, live: Properties | None) -> tuple[str, ...]:
-    """Return the references that a comparison needs. One that is used only at write-only paths is left out.
-
-    Args:
-        record: The resource's state.
-        live: The live properties, or {} before the read. With None, all references are returned.
-    """
+def get_needed_tokens(record: ResourceState, live: Properties) -> tuple[str, ...]:
+    """Return a resource's references, except those used only at write-only paths that `live` lacks."""
     tokens = get_record_tokens(record)
-    if not tokens or live is None:
+    if not tokens:
         return tokens
 
     unneeded: Counter[str] = Counter()
@@ -72,7 +71,7 @@ def iter_stack_references(state: StackState, *, only_needed: bool) -> Iterator[D
     """Yield the references of a stack's resources, with duplicates."""
     for record in state.records.values():
         if only_needed:
-            tokens = get_needed_tokens(record, {})
+            tokens = get_needed_tokens(record, NOT_READ_YET)
         else:
             tokens = get_record_tokens(record)
         yield from list_references(record, tokens)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from datetime import datetime
@@ -13,7 +13,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import NotComparedCause, Properties, ResourceState, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
 from driftwarden.secrets.collect import register_recorded_secrets
 from driftwarden.secrets.embedded import parse_json_document
 from driftwarden.secrets.fetch import (
@@ -36,7 +36,6 @@ from driftwarden.secrets.references import (
 )
 from driftwarden.secrets.required_reads import (
     build_refusal,
-    get_needed_tokens,
     get_record_tokens,
     iter_stack_references,
     locate_source,
@@ -52,7 +51,7 @@ class OfflineResolver:
         self.redactor = Redactor()
 
     def resolve_all(
-        self, record: ResourceState, state: StackState, live: Properties | None = None
+        self, record: ResourceState, state: StackState, unneeded: Collection[str] = ()
     ) -> Mapping[str, Resolution]:
         """Return every needed token as unresolved."""
         return {
@@ -60,7 +59,8 @@ class OfflineResolver:
                 cause=NotComparedCause.UNRESOLVED_TOKEN,
                 reason=f"{escape_controls(token)} is not resolved offline",
             )
-            for token in get_needed_tokens(record, live)
+            for token in get_record_tokens(record)
+            if token not in unneeded
         }
 
 
@@ -87,13 +87,12 @@ class LiveResolver:
         self._fetch_version = cache(lambda source: fetch_secrets(clients, (source,))[source])
 
     def resolve_all(
-        self, record: ResourceState, state: StackState, live: Properties | None = None
+        self, record: ResourceState, state: StackState, unneeded: Collection[str] = ()
     ) -> Mapping[str, Resolution]:
         """Fetch the resource's referenced values and return a resolution for each needed token."""
-        needed = get_needed_tokens(record, live)
-        tokens = needed
-        if self._for_writes:
-            tokens = get_record_tokens(record)
+        tokens = get_record_tokens(record)
+        if not self._for_writes:
+            tokens = tuple(token for token in tokens if token not in unneeded)
         references = list_references(record, tokens)
         if not references:
             return {}
@@ -103,7 +102,7 @@ class LiveResolver:
         for reference in references:
             resolution = self._await_resolution(reference, state, record.resolved_at)
             # A failure counts only if the comparison needs the value.
-            if reference.text in needed or isinstance(resolution, ResolvedReference):
+            if reference.text not in unneeded or isinstance(resolution, ResolvedReference):
                 resolutions[reference.text] = resolution
         return resolutions
 
@@ -199,7 +198,7 @@ class LiveResolver:
 ReferenceResolver: TypeAlias = LiveResolver | OfflineResolver
 """Resolves a resource's dynamic references and registers the secrets with its `redactor`.
 
-`resolve_all` resolves at least the tokens of `get_needed_tokens`. Failures are returned, not raised.
+`resolve_all` may leave out only the `unneeded` tokens. Failures are returned, not raised.
 """
 
 

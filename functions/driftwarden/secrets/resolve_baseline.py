@@ -39,7 +39,7 @@ from driftwarden.secrets.mask import (
 )
 from driftwarden.secrets.property_resolver import PropertyResolver
 from driftwarden.secrets.references import MASK, may_contain_secrets
-from driftwarden.secrets.required_reads import get_record_tokens
+from driftwarden.secrets.required_reads import get_needed_tokens, get_record_tokens
 from driftwarden.secrets.resolve import ReferenceResolver
 from driftwarden.secrets.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.substitutions import substitute_documents
@@ -62,8 +62,7 @@ def resolve_baseline(
         state: The stack's state, which determines each reference's region.
         resolver: Fetches referenced values. The resource's secrets are added to its redactor.
         overrides: Values to use instead, by reference.
-        live: Limits which write-only values are fetched. None fetches all, {} (before the read) fetches
-            none, and live properties fetch those that AWS returned.
+        live: If given, the write-only values that these live properties lack need not be resolved.
 
     Returns:
         The baseline, containing plaintext secrets. An unresolvable reference does not raise: its value
@@ -79,16 +78,20 @@ def resolve_baseline(
             display_values=baseline.values,
             redactor=redactor,
         )
-    resolutions = {**resolver.resolve_all(record, state, live), **(overrides or {})}
+
     tokens = get_record_tokens(record)
+    unneeded_tokens = set()
+    unneeded_paths = []
+    if live is not None:
+        unneeded_tokens = set(tokens) - set(get_needed_tokens(record, live))
+        if record.unknown_values:
+            unneeded_paths = list_unneeded_paths(record, live)
+    resolutions = {**resolver.resolve_all(record, state, unneeded_tokens), **(overrides or {})}
     redactor.add_references(tokens)
-    unneeded = []
-    if record.unknown_values and live is not None:
-        unneeded = list_unneeded_paths(record, live)
 
     property_resolver = PropertyResolver(record, resolutions, baseline)
     unresolved = property_resolver.unresolved
-    needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded))
+    needed_unknowns = (value for value in record.unknown_values if not is_within(value.path, unneeded_paths))
     unresolved.add_unknown_values(needed_unknowns)
     resolved = property_resolver.resolve(baseline.values, ())
 
@@ -113,7 +116,7 @@ def resolve_baseline(
         reason="; ".join(truncate_list([item.reason for item in unresolved.problems], _MAX_REASONS)),
         gaps=tuple(unresolved.gaps.values()),
         unavailable=tuple(path for path, is_unavailable in unresolved.unavailable.items() if is_unavailable),
-        is_provisional=bool(unneeded) or any(token not in resolutions for token in tokens),
+        is_provisional=bool(unneeded_paths) or any(token not in resolutions for token in tokens),
         masked=tuple(leaf for leaf in dict.fromkeys(record.no_echo_leaves) if _exists(leaf, record)),
         display_values=display_values,
         mask=mask,

@@ -22,7 +22,7 @@ class FakeResolver(OfflineResolver):
     redactor: Redactor = dataclasses.field(default_factory=Redactor)
 
     def resolve_all(
-        self, record: ResourceState, state: StackState, live: object = None
+        self, record: ResourceState, state: StackState, unneeded: object = ()
     ) -> Mapping[str, Resolution]:
         return {token: self._resolve(token) for token in get_record_tokens(record)}
 

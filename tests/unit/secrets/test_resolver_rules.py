@@ -72,7 +72,7 @@ def test_write_only_secret(
     stored["db"] = value
     redactor = Redactor()
     assert (
-        LiveResolver(Mock(), redactor, for_writes=for_writes).resolve_all(WRITE_ONLY, build_state(), {})
+        LiveResolver(Mock(), redactor, for_writes=for_writes).resolve_all(WRITE_ONLY, build_state(), {REF})
         == resolved
     )
     assert (redactor.redact(NEW.text) == "***") is bool(resolved)

@@ -62,6 +62,7 @@ from driftwarden.scan.resource.rotation import rate_rotated_copies
 from driftwarden.scan.resource.schedules import find_added_schedules
 from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.moved import mask_moved_secrets
+from driftwarden.secrets.required_reads import NOT_READ_YET
 
 
 class _Comparison(NamedTuple):
@@ -140,7 +141,7 @@ class ResourceScanner:
         if record.baseline_refused:
             reason = f"cdkd imported it without a capture; to record one, {DEPLOY_CHANGE}"
             return build_uncompared_result(record, NotComparedCause.BASELINE_REFUSED, reason)
-        resolved = resolve_baseline(record, self.state, self.resolver, live={})
+        resolved = resolve_baseline(record, self.state, self.resolver, live=NOT_READ_YET)
         if error := record.id_error:
             reason = f"the resource cannot be located: {error.reason}"
             if error.fixable:

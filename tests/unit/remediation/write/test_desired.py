@@ -31,7 +31,7 @@ class StubResolver(OfflineResolver):
     """Resolves REFERENCE, and nothing else."""
 
     def resolve_all(
-        self, record: ResourceState, state: StackState, live: object = None
+        self, record: ResourceState, state: StackState, unneeded: object = ()
     ) -> Mapping[str, Resolution]:
         responses = dict(super().resolve_all(record, state))
         for token in responses:

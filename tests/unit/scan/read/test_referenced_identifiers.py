@@ -31,7 +31,7 @@ class ConstantResolver(OfflineResolver):
         self._resolution = resolution
 
     def resolve_all(
-        self, record: ResourceState, state: StackState, live: object = None
+        self, record: ResourceState, state: StackState, unneeded: object = ()
     ) -> Mapping[str, Resolution]:
         return dict.fromkeys(get_record_tokens(record), self._resolution)
 
