@@ -22,8 +22,10 @@ from driftwarden.compare.documents import parse_documents
 from driftwarden.compare.explain import (
     ElementCheck,
     Verdict,
+    discard_decisions_if_false,
     record_decision,
     record_decisions,
+    record_equal_elements,
     record_removed,
     trace_elements,
     trace_rule,
@@ -98,7 +100,7 @@ class ResourceDiffer:
             return ()
         return self._diff_field(FieldPair(prop, expected, actual, expected_parent=self.baseline))
 
-    @trace_rule()
+    @discard_decisions_if_false
     def is_equivalent(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
         """Return whether there are no differences at or below this property."""
         return next(self._diff(prop, expected, actual), None) is None
@@ -253,14 +255,15 @@ class ResourceDiffer:
             or is_within_declared_version(self.values, self.template, prop, actual)
         )
 
-    @trace_rule()
+    @discard_decisions_if_false
     def _are_lists_equivalent(self, prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:
         """Compare two lists as they are, and then without the elements that other resources added."""
+        record_equal_elements(prop.path, expected, actual)
         compare_elements = self._build_element_comparator(prop, expected)
         lists = ListComparator(
             prop=prop,
             baseline_read_from_aws=self.baseline_read_from_aws,
-            is_equivalent=trace_elements(compare_elements, prop.path, expected, actual),
+            is_equivalent=trace_elements(compare_elements, prop.path, actual),
         )
         declared = self.template.get_value(prop)
         if lists.are_equivalent(expected, actual, declared):

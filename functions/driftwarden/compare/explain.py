@@ -14,6 +14,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import wraps
+from itertools import product
 from typing import Any, Final, ParamSpec, TypeAlias
 
 from driftwarden.compare.rules import PropertyContext
@@ -48,14 +49,14 @@ class Decision:
         path: Includes the positions of live list elements.
         rule: The explanation that users see.
         origin: The module that defines the rule, if a named one decided.
-        covers: False if the values nested in this one need decisions of their own.
+        covers_nested: False if the values nested in this one need decisions of their own.
     """
 
     path: Path
     verdict: Verdict
     rule: str
     origin: str = ""
-    covers: bool = True
+    covers_nested: bool = True
 
 
 _EQUAL_RULE: Final = "The live value equals the expected value."
@@ -76,12 +77,22 @@ def record_decisions(decisions: list[Decision] | None) -> Iterator[None]:
 def record_decision(
     path: Path, values: object, verdict: Verdict = Verdict.EQUAL, rule: str = _EQUAL_RULE, origin: str = ""
 ) -> None:
-    """Record a decision about `values`. If they contain UNKNOWN, which matches anything, it is no check."""
-    if (decisions := _decisions.get()) is not None:
-        if any(node is UNKNOWN for node in iter_nodes(values)):
-            verdict = Verdict.NOT_CHECKED
-            rule = _UNKNOWN_RULE
-        decisions.append(Decision(path, verdict, rule, origin))
+    """Record a decision about `values`. If they contain UNKNOWN, its verdict is "not checked"."""
+    decisions = _decisions.get()
+    if decisions is not None:
+        decisions.append(_mark_unchecked_if_unknown(Decision(path, verdict, rule, origin), values))
+
+
+def record_equal_elements(path: Path, expected: list[Any], live: list[Any]) -> None:
+    """Record the live elements that equal expected ones. A comparison pairs these without calling a rule."""
+    if _decisions.get() is None:
+        return
+
+    unpaired = list(expected)
+    for index, item in enumerate(live):
+        if item in unpaired:
+            unpaired.remove(item)
+            record_decision((*path, index), item)
 
 
 def record_removed(path: Path, live: object, remaining: object, rule: str) -> None:
@@ -90,24 +101,43 @@ def record_removed(path: Path, live: object, remaining: object, rule: str) -> No
     if decisions is None or live == remaining:
         return
 
-    decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers=not isinstance(live, list)))
+    decisions.append(Decision(path, Verdict.EXPLAINED, rule, covers_nested=not isinstance(live, list)))
     kept = list_or_empty(remaining)
     for index, item in enumerate(list_or_empty(live)):
         if item not in kept:
             decisions.append(Decision((*path, index), Verdict.EXPLAINED, rule))
 
 
+def discard_decisions_if_false(predicate: Callable[P, bool]) -> Callable[P, bool]:
+    """Decorate a predicate so that the decisions of the rules that it calls count only if it is true."""
+
+    @wraps(predicate)
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
+        decisions = _decisions.get()
+        if decisions is None:
+            return predicate(*args, **kwargs)
+
+        inner: list[Decision] = []
+        with record_decisions(inner):
+            matched = predicate(*args, **kwargs)
+        if matched:
+            decisions.extend(inner)
+        return matched
+
+    return wrapper
+
+
 def trace_rule(
-    rule: str = "", verdict: Verdict = Verdict.EXPLAINED, *, covers: bool = True
+    rule: str, verdict: Verdict = Verdict.EXPLAINED, *, covers_nested: bool = True
 ) -> Callable[[Callable[P, bool]], Callable[P, bool]]:
     """Decorate a comparison predicate so that a match is recorded as a decision.
 
     The predicate must take a positional `PropertyContext`, or be a method of an object with one in `prop`.
 
     Args:
-        rule: The explanation that users see. If empty, a match keeps only the decisions made on its behalf.
+        rule: The explanation that users see.
         verdict: What a match means.
-        covers: False if the predicate can match without looking at every nested value.
+        covers_nested: False if the predicate can match without looking at every nested value.
     """
 
     def decorate(predicate: Callable[P, bool]) -> Callable[P, bool]:
@@ -115,13 +145,16 @@ def trace_rule(
 
         @wraps(predicate)
         def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
-            if (decisions := _decisions.get()) is None:
+            decisions = _decisions.get()
+            if decisions is None:
                 return predicate(*args, **kwargs)
+
             inner: list[Decision] = []
             with record_decisions(inner):
                 matched = predicate(*args, **kwargs)
             if matched:
-                decisions += _list_rule_decisions(Decision((), verdict, rule, origin, covers), inner, args)
+                outer = Decision(_find_property(args).path, verdict, rule, origin, covers_nested)
+                decisions.extend(_combine_decisions(outer, inner, args))
             return matched
 
         return wrapper
@@ -129,25 +162,30 @@ def trace_rule(
     return decorate
 
 
-def _list_rule_decisions(decision: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
-    """Return the decisions made on behalf of a rule that matched, followed by its own."""
-    if not decision.rule:
-        return inner
+def _combine_decisions(outer: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
+    """Return the decisions of the rules that a matching rule called, followed by its own."""
+    is_secret = any(isinstance(arg, SecretText) for arg in args)
+    kept = []
+    for decision in inner:
+        if is_secret and decision.path != outer.path:
+            continue  # The keys of a secret document are secret.
+        if outer.verdict is Verdict.DEFAULT and decision.verdict.is_accepted:
+            # Everything inside a default value is a default too.
+            kept.append(replace(outer, path=decision.path, covers_nested=decision.covers_nested))
+        else:
+            kept.append(decision)
 
-    path = _find_property(args).path
-    if any(isinstance(arg, SecretText) for arg in args):
-        inner = [item for item in inner if item.path == path]  # The keys of a secret document are secret.
-    if decision.verdict is Verdict.DEFAULT:
-        # Everything inside a default value is a default too.
-        for index, item in enumerate(inner):
-            if item.verdict.is_accepted:
-                inner[index] = replace(decision, path=item.path, covers=item.covers)
-    # If nested values have or need their own decisions, this one must not stand for them.
-    if inner or not decision.covers:
-        return [*inner, replace(decision, path=path, covers=False)]
-    with record_decisions(inner):
-        record_decision(path, args, decision.verdict, decision.rule, decision.origin)
-    return inner
+    # If nested values have or need their own decisions, the outer one must not stand for them.
+    if kept or not outer.covers_nested:
+        return [*kept, replace(outer, covers_nested=False)]
+    return [_mark_unchecked_if_unknown(outer, args)]
+
+
+def _mark_unchecked_if_unknown(decision: Decision, values: object) -> Decision:
+    """UNKNOWN matches anything, so a match of values that contain it proves nothing."""
+    if any(node is UNKNOWN for node in iter_nodes(values)):
+        return replace(decision, verdict=Verdict.NOT_CHECKED, rule=_UNKNOWN_RULE)
+    return decision
 
 
 def _find_property(args: Sequence[Any]) -> PropertyContext:
@@ -159,29 +197,25 @@ def _find_property(args: Sequence[Any]) -> PropertyContext:
     return prop
 
 
-def trace_elements(check: ElementCheck, path: Path, expected: list[Any], live: list[Any]) -> ElementCheck:
+def trace_elements(check: ElementCheck, path: Path, live: list[Any]) -> ElementCheck:
     """Return a check of list elements that adds the live element's position to the paths of its decisions.
 
-    Elements that are identical to expected ones are recorded at once, because they are paired unchecked.
+    For example, a decision about `Rules.Id` in the first live rule is recorded at `Rules.0.Id`.
     """
     if _decisions.get() is None:
         return check
-    unpaired = list(expected)
-    depth = len(path)
-    for index, item in enumerate(live):
-        if item in unpaired:
-            unpaired.remove(item)
-            record_decision((*path, index), item)
 
-    def traced(prop: PropertyContext, expected_element: Any, element: Any) -> bool:
+    def traced(prop: PropertyContext, expected_element: Any, live_element: Any) -> bool:
         inner: list[Decision] = []
         with record_decisions(inner):
-            result = check(prop, expected_element, element)
-        if (decisions := _decisions.get()) is not None:
-            positions = [index for index, item in enumerate(live) if item is element]
-            for position in positions:
-                for decision in inner:
-                    decisions.append(replace(decision, path=(*path, position, *decision.path[depth:])))
+            result = check(prop, expected_element, live_element)
+
+        decisions = _decisions.get()
+        if decisions is not None:
+            positions = [index for index, item in enumerate(live) if item is live_element]
+            for position, decision in product(positions, inner):
+                path_in_element = decision.path[len(path) :]
+                decisions.append(replace(decision, path=(*path, position, *path_in_element)))
         return result
 
     return traced

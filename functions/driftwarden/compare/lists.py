@@ -24,7 +24,7 @@ class ListComparator:
     baseline_read_from_aws: bool
     is_equivalent: Callable[[PropertyContext, Any, Any], bool]
 
-    @trace_rule("Each expected element matches a live one.", covers=False)
+    @trace_rule("Each expected element matches a live one.", covers_nested=False)
     def are_equivalent(self, expected: list[Any], actual: list[Any], declared: Any) -> bool:
         """Compare two lists. `declared` is the template's value for this property."""
         expected = [item for item in expected if item is not None]

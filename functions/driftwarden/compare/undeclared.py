@@ -142,7 +142,7 @@ class UndeclaredFinder:
         def has_added_fields(element_prop: PropertyContext, declared: Any, element: Any) -> bool:
             return any(self.find_inside(element_prop, declared, element))
 
-        has_additions = trace_elements(has_added_fields, prop.path, [], actual)
+        has_additions = trace_elements(has_added_fields, prop.path, actual)
         extra = []
         for element in actual:
             matching = [
@@ -167,7 +167,7 @@ class UndeclaredFinder:
         The first field names an option, as in `{Key: idle_timeout.timeout_seconds, Value: 60}`. `live` is the
         whole list, if `elements` are only a part of it.
         """
-        is_default = trace_elements(self.differ.is_default, prop.path, [], live or elements)
+        is_default = trace_elements(self.differ.is_default, prop.path, live or elements)
         for initial in list_or_empty(prop.get_initial_value(resource=self.live)):
             name_field, name = next(iter(initial.items()))
             for element in filter(MatchByField(name_field, name), elements):

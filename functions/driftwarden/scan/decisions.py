@@ -112,7 +112,7 @@ def _iter_unchecked(
 ) -> Iterator[Path]:
     """Yield the outermost paths of a live value that have no decision and are not in `skipped`."""
     decisions_within = [item for item in decisions if is_within(item.path, [path])]
-    is_decided_as_whole = any(item.covers and item.path == path for item in decisions_within)
+    is_decided_as_whole = any(item.covers_nested and item.path == path for item in decisions_within)
     if path in skipped or is_decided_as_whole:
         return
     if path and not (decisions_within or overlaps(path, skipped)):

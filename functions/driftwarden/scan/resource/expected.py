@@ -59,7 +59,7 @@ class ExpectedState:
         if decisions is not None:
             rule = "The live value equals the template; only the value that cdkd captured differs."
             paths = self.record.template_paths
-            decisions[:] = (Decision(path, Verdict.EXPLAINED, rule, covers=False) for path in paths)
+            decisions[:] = (Decision(path, Verdict.EXPLAINED, rule, covers_nested=False) for path in paths)
         values = self.baseline.values
         found = find_differences(self.record, values, live, context, decisions, include_foreign=True)
         return [
