@@ -7,6 +7,7 @@ from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.string_rules import is_verbatim_text
 
 
 def parse_documents(prop: PropertyContext, expected: Any, actual: Any) -> tuple[Any, Any] | None:
@@ -19,7 +20,7 @@ def parse_documents(prop: PropertyContext, expected: Any, actual: Any) -> tuple[
         return None
     if prop.is_free_form and not prop.is_document:
         return None
-    is_verbatim = prop.is_verbatim_text and not prop.accepts_object_or_string
+    is_verbatim = is_verbatim_text(prop) and not prop.accepts_object_or_string
     if is_verbatim and isinstance(expected, str) and isinstance(actual, str):
         return None
 

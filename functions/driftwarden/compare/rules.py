@@ -179,27 +179,6 @@ class PropertyContext:
             self.is_free_form or any(map(name_rules.SELECTOR.search, self.schema_path))
         )
 
-    @cached_property
-    def is_verbatim_text(self) -> bool:
-        """Whether AWS stores this string verbatim, so that it must match exactly."""
-        return self.spec.kind is ComparisonKind.TEXT or (
-            self.spec.kind is None and name_rules.OPAQUE.search(self.name) is not None
-        )
-
-    @cached_property
-    def value_kind(self) -> ComparisonKind | None:
-        """The kind of string, from the spec, the schema or the name. None for a plain string."""
-        if isinstance(self.spec.kind, ComparisonKind):
-            return self.spec.kind
-        if self.is_free_form or self.is_verbatim_text:
-            return None
-        if self.shape.is_resource_reference:
-            return ComparisonKind.RESOURCE
-        if self.shape.format in name_rules.KINDS_BY_FORMAT:
-            return name_rules.KINDS_BY_FORMAT[self.shape.format]
-        dotted_path = "".join(f".{step}" for step in self.schema_path if step != WILDCARD)
-        return _infer_kind(dotted_path)
-
     @property
     def is_named_property(self) -> bool:
         """False for a list element or map entry, which shares its parent's `name` but not its rules."""
@@ -214,28 +193,6 @@ class PropertyContext:
     def deprecated(self) -> bool:
         """Whether this property or an ancestor is deprecated. AWS may omit it or return a replacement."""
         return is_within(self.schema_path, self.rules.schema.deprecated)
-
-    @property
-    def allows_version_prefix(self) -> bool:
-        """Whether this is a version of which the template may declare only a prefix."""
-        return self.spec.kind is ComparisonKind.VERSION or self.name.endswith("EngineVersion")
-
-    @cached_property
-    def case_insensitive(self) -> bool:
-        """Whether this is an enum, a header name, or a value that the service stores in lowercase."""
-        if self.is_free_form:
-            return False
-        is_header = self.schema_path[-2:] in name_rules.HEADER_NAMES
-        return self.shape.case_insensitive or is_header or self._lower_cased
-
-    @property
-    def _lower_cased(self) -> bool:
-        """Whether this is an identifier or time window that a database service stores in lowercase."""
-        _, _, service_and_type = self.rules.schema.name.partition("::")
-        service, _, _ = service_and_type.partition("::")
-        if service not in name_rules.LOWER_CASING_SERVICES:
-            return False
-        return bool(name_rules.DATABASE_NAME.search(self.name) or name_rules.WINDOW.search(self.name))
 
     @cached_property
     def read_only(self) -> bool:
@@ -337,14 +294,6 @@ class PropertyContext:
             return False
         is_top_level_scalar = len(self.schema_path) == 1 and isinstance(self.shape.default, str | int | float)
         return is_top_level_scalar or self.shape.documented_default is not None
-
-
-@cache
-def _infer_kind(dotted: str) -> ComparisonKind | None:
-    for pattern, kind in name_rules.KINDS_BY_NAME:
-        if pattern.search(dotted):
-            return kind
-    return None
 
 
 @cache

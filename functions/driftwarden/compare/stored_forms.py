@@ -13,6 +13,7 @@ from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.canonical.unordered import find_unmatched
 from driftwarden.compare.explain import trace_rule
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.string_rules import allows_version_prefix
 from driftwarden.compare.template import TemplateView
 from driftwarden.compare.values import ValueComparator
 from driftwarden.core.model import ABSENT, Properties
@@ -48,7 +49,7 @@ def is_within_declared_version(
     comparator: ValueComparator, template: TemplateView, prop: PropertyContext, actual: Any
 ) -> bool:
     """Match an upgrade such as from 8.0.35 in the baseline to 8.0.36, if the template declares 8.0."""
-    if not (comparator.baseline_read_from_aws and prop.allows_version_prefix):
+    if not (comparator.baseline_read_from_aws and allows_version_prefix(prop)):
         return False
     declared = template.get_value(prop)
     return isinstance(declared, str) and isinstance(actual, str) and is_version_prefix(declared, actual)

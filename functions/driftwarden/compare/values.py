@@ -25,6 +25,12 @@ from driftwarden.compare.explain import Verdict, trace_rule
 from driftwarden.compare.policy_rewrites import build_policy_context
 from driftwarden.compare.principals import get_principal_aliases
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.string_rules import (
+    allows_version_prefix,
+    get_value_kind,
+    is_case_insensitive,
+    is_verbatim_text,
+)
 from driftwarden.compare.value_kinds import SERVICE_NORMALIZERS, is_equal_as_kind
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
@@ -65,7 +71,7 @@ def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
 
 @trace_rule("AWS returns asterisks in place of this credential.", Verdict.NOT_CHECKED)
 def _is_masked(prop: PropertyContext, actual: str) -> bool:
-    is_mask = not prop.is_verbatim_text and _SERVICE_MASK.fullmatch(actual)
+    is_mask = not is_verbatim_text(prop) and _SERVICE_MASK.fullmatch(actual)
     return bool(is_mask and name_rules.CREDENTIAL.search(str(prop.path[-1])))
 
 
@@ -89,12 +95,12 @@ def _is_omitted_default(prop: PropertyContext, expected: Any, actual: Any) -> bo
 
 @trace_rule("The service normalizes both values to the same stored form.")
 def _is_same_when_stored(prop: PropertyContext, expected: str, actual: str) -> bool:
-    kind = prop.value_kind
+    kind = get_value_kind(prop)
     if kind is not None:
         normalize = SERVICE_NORMALIZERS.get(kind)
         if normalize is not None and normalize(expected) == normalize(actual):
             return True
-    if prop.case_insensitive and expected.lower() == actual.lower():
+    if is_case_insensitive(prop) and expected.lower() == actual.lower():
         return True
     return scalars.is_equal_as_type(expected, actual, prop.shape.json_types)
 
@@ -207,14 +213,14 @@ class ValueComparator:
 
     @trace_rule("AWS returns the declared value in an equivalent format.")
     def _is_equivalent_format(self, prop: PropertyContext, expected: str, actual: str) -> bool:
-        if prop.allows_version_prefix and text.is_version_prefix(expected, actual):
+        if allows_version_prefix(prop) and text.is_version_prefix(expected, actual):
             return True
         # A case difference in a create-only property cannot be a later edit.
         ignore_case = prop.create_only or actual.lower() in name_rules.TOGGLE_VALUES
-        if expected.lower() == actual.lower() and ignore_case and not prop.is_verbatim_text:
+        if expected.lower() == actual.lower() and ignore_case and not is_verbatim_text(prop):
             return True
         normalize = scalars.normalize_enum_value
         if prop.shape.case_insensitive and normalize(expected) == normalize(actual):
             return True
-        kind = prop.value_kind
+        kind = get_value_kind(prop)
         return kind is not None and is_equal_as_kind(kind, expected, actual, self.context)

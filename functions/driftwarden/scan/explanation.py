@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.string_rules import get_value_kind
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
@@ -62,7 +63,7 @@ def build_explanation(path: PrintedPath, root: PropertyContext, decision: Decisi
 
 
 def _describe_comparison(prop: PropertyContext) -> str:
-    kind = prop.spec.kind or prop.value_kind
+    kind = prop.spec.kind or get_value_kind(prop)
     if isinstance(kind, KeyedList):
         return f"a list keyed by {', '.join(kind.key_fields)}"
     if kind:
@@ -83,7 +84,7 @@ def _locate_general_rule(prop: PropertyContext, decision: Decision) -> str:
     5. The type's declaration, where a rule would be added, or the schema if there is none.
     """
     shape = prop.shape
-    if prop.value_kind:
+    if get_value_kind(prop):
         if shape.is_resource_reference or shape.format:
             return _SCHEMA
         return "compare/name_rules.py"

@@ -15,6 +15,7 @@ import pytest
 
 from driftwarden.compare import ComparisonContext, compare, name_rules
 from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.string_rules import get_value_kind, is_case_insensitive, is_verbatim_text
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.schema import list_known_types
 from driftwarden.resources.spec.comparison import ComparisonKind
@@ -48,12 +49,13 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
         header = not name_rules.HEADER_LISTS.isdisjoint(pattern[-3:])
         return (
             header
-            or prop.case_insensitive
+            or is_case_insensitive(prop)
             or (prop.create_only and not observed)
-            or prop.value_kind in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
+            or get_value_kind(prop)
+            in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
         )
     if string_kind == "json":
-        kept = prop.is_verbatim_text and not prop.accepts_object_or_string
+        kept = is_verbatim_text(prop) and not prop.accepts_object_or_string
         return not kept and (not prop.is_free_form or prop.is_document)
     if string_kind == "version":
         return prop.spec.kind is ComparisonKind.VERSION or prop.name.endswith("EngineVersion")
@@ -65,7 +67,7 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
         ComparisonKind.PROTOCOL,
         ComparisonKind.DNS_NAME,
     )
-    return prop.value_kind is string_kind and (kept or not observed)
+    return get_value_kind(prop) is string_kind and (kept or not observed)
 
 
 def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -> Iterator[str]:

@@ -10,6 +10,7 @@ import pytest
 
 from driftwarden.compare import ComparisonResult
 from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.string_rules import get_value_kind
 from tests.support.compare.string_properties import (
     ACCOUNT,
     EQUIVALENT_BY_KIND,
@@ -33,7 +34,7 @@ def test_user_text_has_no_inferred_kind() -> None:
                  "AWS::Events::Rule", "AWS::Scheduler::Schedule", "AWS::Batch::JobDefinition"):  # fmt: skip
         for path, prop in iter_string_properties(get_root_context(name)):
             if USER_TEXT_NAME.search(prop.name) and prop.spec.kind is None:
-                assert prop.value_kind is None, (name, path)
+                assert get_value_kind(prop) is None, (name, path)
 
 
 TARGET = {"Id": "T", "Arn": "arn:aws:lambda:eu-west-1:111122223333:function:consume"}

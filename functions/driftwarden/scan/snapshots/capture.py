@@ -18,6 +18,7 @@ from driftwarden.compare.elements import get_element
 from driftwarden.compare.kms import is_resolved_alias
 from driftwarden.compare.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
@@ -91,7 +92,7 @@ def _is_determined_by(template: Any, value: Any) -> bool:
 def is_externally_managed(prop: PropertyContext) -> bool:
     """Return whether AWS, auto scaling or other resources change the property."""
     managed = (prop.rules.service_written, prop.rules.autoscaled_by, prop.rules.owned_by)
-    if prop.read_only or prop.allows_version_prefix:
+    if prop.read_only or allows_version_prefix(prop):
         return True
     if any(prop.schema_path in patterns for patterns in managed):
         return True
