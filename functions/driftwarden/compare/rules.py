@@ -70,27 +70,40 @@ class PropertyContext:
         return reduce(PropertyContext.get_child, map(str, path), self)
 
     def _build_child(self, name: str) -> PropertyContext:
-        in_schema = name in self.shape.properties
-        free_map = self.shape.is_map and not in_schema
-        step = WILDCARD if free_map else name
+        child = self._build_plain_child(name)
+        holds_child_resources = not self.path and name in self.rules.defined_children
+        if holds_child_resources:
+            return replace(child, aws_adds_no_keys=True, has_unordered_lists=True)
+
+        is_user_document = child.is_document and name_rules.DOCUMENT.search(name)
+        if is_user_document or child.has_substitutions:
+            return child.content
+        return child
+
+    def _build_plain_child(self, name: str) -> PropertyContext:
+        """Descend by one step. The child inherits each flag that is not set here."""
+        is_in_schema = name in self.shape.properties
+        is_map_entry = self.shape.is_map and not is_in_schema
+        step = WILDCARD if is_map_entry else name
         schema_path = (*self.schema_path, step)
-        has_fixed_fields = not self.schema_path or (bool(self.shape.properties) and not self.aws_adds_no_keys)
-        in_spec = schema_path in self.rules.property_specs or schema_path[0] in self.rules.defined_children
-        is_unknown_field = has_fixed_fields and not (in_schema or free_map or in_spec)
-        child = replace(
+
+        is_in_spec = schema_path in self.rules.property_specs or schema_path[0] in self.rules.defined_children
+        is_known = is_in_schema or is_map_entry or is_in_spec
+        is_in_verbatim_document = self.is_free_form and self.has_exact_types
+        return replace(
             self,
             path=(*self.path, name),
             schema_path=schema_path,
-            is_unknown_field=self.is_unknown_field or is_unknown_field,
             shape=self.shape.get_field(name),
-            is_free_form=not in_schema or (self.is_free_form and self.has_exact_types),
+            is_unknown_field=self.is_unknown_field or (self._has_fixed_fields and not is_known),
+            is_free_form=not is_in_schema or is_in_verbatim_document,
         )
-        if not self.path and name in self.rules.defined_children:
-            return replace(child, aws_adds_no_keys=True, has_unordered_lists=True)
-        user_authored = child.is_document and name_rules.DOCUMENT.search(name)
-        if user_authored or child.has_substitutions:
-            return child.content
-        return child
+
+    @property
+    def _has_fixed_fields(self) -> bool:
+        """Whether AWS, rather than the user, chooses the names of this object's fields."""
+        is_root = not self.schema_path
+        return is_root or (bool(self.shape.properties) and not self.aws_adds_no_keys)
 
     @property
     def content(self) -> PropertyContext:
@@ -171,13 +184,13 @@ class PropertyContext:
         """Whether these are tags on the resource, rather than a selector such as `TargetTags`."""
         if self.path == (self.rules.schema.tag_property,):
             return True
-        if len(self.schema_path) == 1:
-            return is_tag_property(self.name) and (
-                self.name == "Tags" or "Tags" not in self.rules.schema.root.properties
-            )
-        return self.name == "Tags" and not (
-            self.is_free_form or any(map(name_rules.SELECTOR.search, self.schema_path))
-        )
+
+        is_top_level = len(self.schema_path) == 1
+        if self.name == "Tags":
+            is_in_selector = any(map(name_rules.SELECTOR.search, self.schema_path))
+            return is_top_level or not (self.is_free_form or is_in_selector)
+        # Another name, such as `UserPoolTags`, counts only if the type has no `Tags`.
+        return is_top_level and is_tag_property(self.name) and "Tags" not in self.rules.schema.root.properties
 
     @property
     def is_named_property(self) -> bool:
@@ -220,12 +233,13 @@ class PropertyContext:
     @cached_property
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
-        # Booleans such as `ManageMasterUserPassword` are not credentials. A supplement reads every field.
-        credential = name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",)
-        is_supplemented = len(self.schema_path) > 1 and self.schema_path[0] in self.rules.supplemented
-        return bool(credential) or (
-            is_within(self.schema_path, self.rules.never_read_back) and not is_supplemented
-        )
+        # Booleans such as `ManageMasterUserPassword` are not credentials.
+        if name_rules.CREDENTIAL.search(self.name) and self.shape.json_types != ("boolean",):
+            return True
+        # If an additional reader supplies a property, it returns all of its nested fields.
+        if len(self.schema_path) > 1 and self.schema_path[0] in self.rules.supplemented:
+            return False
+        return is_within(self.schema_path, self.rules.never_read_back)
 
     @cached_property
     def spec(self) -> Prop:
@@ -282,11 +296,9 @@ class PropertyContext:
     def has_applicable_default(self) -> bool:
         """Whether the default explains an undeclared value that equals it.
 
-        Another value proves an edit only if the spec gives the default. Schemas omit conditions: a
-        database keeps backups for a day by default, but a read replica keeps none.
-
-        The schema's default of a nested field may apply only when its parent is declared, and a create-only
-        property cannot have changed.
+        The spec's default always does. The schema's `default` keyword counts only for a top-level scalar,
+        because that of a nested field may apply only when its parent is declared. A create-only value
+        outside a list or map needs no explanation, because it cannot have changed.
         """
         if self.spec.has_default:
             return True

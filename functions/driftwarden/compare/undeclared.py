@@ -132,6 +132,8 @@ class UndeclaredFinder:
         default = prop.get_initial_value(parent, self.live)
         if prop.spec.has_default or default is ABSENT:
             return default
+        # Schemas omit conditions, so another value proves no edit. For example, a database keeps backups for
+        # a day by default, but a read replica keeps none.
         if prop.has_applicable_default and self.differ.is_default(prop, default, actual):
             return default
         return ABSENT
