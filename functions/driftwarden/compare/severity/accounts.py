@@ -55,7 +55,7 @@ _ACCOUNT: Final = re.compile(r"(\d{12}|o-[a-z0-9]+)(?:/.*)?")
 _ACCOUNT_FIELD: Final = re.compile(r"account|owner|principal|org|(?:user|registry|catalog)id", re.IGNORECASE)
 _LABEL_FIELD: Final = re.compile(r"\w*(?:tags|description|comment)", re.IGNORECASE)
 _GRANT_RULES: Final = ("A-NARROW", "P-RES-PUB", "P-RES-SVC")
-"""These are low for a narrower grant. An account that it names had access before."""
+"""The rules that rate a narrower grant as low."""
 
 
 def escalate_foreign_account(
@@ -74,34 +74,46 @@ def escalate_foreign_account(
         trusted: Account and organization ids, including the resource's own account.
         list_members: Returns the known accounts of the resource's organization. Called only if needed.
     """
-    if (
-        severity.level is SeverityLevel.CRITICAL
-        or not difference.path
-        or _LABEL_FIELD.fullmatch(str(difference.path[0]))
-    ):
+    if severity.level is SeverityLevel.CRITICAL or not difference.path:
         return severity
+    if _LABEL_FIELD.fullmatch(str(difference.path[0])):
+        return severity
+
     live = to_plain_text(difference.live)
-    field = str(difference.path[-1])
-    if severity.level is SeverityLevel.LOW and severity.rule in _GRANT_RULES:
-        # A Deny that exempts only another account locks the owner out. An organization may be the owner's.
+    is_narrower_grant = severity.level is SeverityLevel.LOW and severity.rule in _GRANT_RULES
+    if is_narrower_grant:
+        # The accounts that it allows had access before. But a Deny that exempts only another account locks
+        # the owner out, so its exemptions still count.
         live = _list_exempted(live)
 
-    foreign = {*_find_accounts(live, field)}.difference(trusted)
-    if not foreign:
+    new_accounts = _find_new_accounts(difference, live, trusted)
+    if not new_accounts:
         return severity
+    if _only_receive_data(new_accounts, difference, live) and new_accounts.issubset(list_members()):
+        return replace(_MEMBER_ACCOUNT, controls=severity.controls)
+    return replace(_FOREIGN_ACCOUNT, controls=severity.controls)
+
+
+def _find_new_accounts(difference: Difference, live: Any, trusted: Collection[str]) -> set[str]:
+    """Return the untrusted accounts in `live` that the expected value, or its whole list, does not name."""
+    untrusted = set(_find_accounts(live, str(difference.path[-1]))).difference(trusted)
+    if not untrusted:
+        return set()
     whole = difference.parent or difference
-    known = _find_accounts(to_plain_text(whole.expected), str(whole.path[-1]))
-    new = foreign.difference(known)
-    if not new:
-        return severity
-    # The key of a child or an element is a name that the editor chose.
+    expected = _find_accounts(to_plain_text(whole.expected), str(whole.path[-1]))
+    return untrusted.difference(expected)
+
+
+def _only_receive_data(accounts: set[str], difference: Difference, live: Any) -> bool:
+    """Return whether `live` names the accounts only in destinations, such as the topic of an alarm."""
+    # The editor chooses the key of an element or an added child, so its words must not count.
+    whole = difference.parent or difference
     path = whole.path
     if difference.kind is Kind.ADDITION:
         path = path[:1]
-    with_other_access = _find_accounts(_drop_destinations(live, ".".join(map(str, path))), field)
-    if new.isdisjoint(with_other_access) and new.issubset(list_members()):
-        return replace(_MEMBER_ACCOUNT, controls=severity.controls)
-    return replace(_FOREIGN_ACCOUNT, controls=severity.controls)
+
+    without_destinations = _drop_destinations(live, ".".join(map(str, path)))
+    return accounts.isdisjoint(_find_accounts(without_destinations, str(difference.path[-1])))
 
 
 def _list_exempted(policy: Any) -> list[dict[str, Any]]:
@@ -111,7 +123,7 @@ def _list_exempted(policy: Any) -> list[dict[str, Any]]:
         if is_allow(statement):
             continue
         for key, values in iter_exemptions(statement):
-            if "org" not in key:
+            if "org" not in key:  # An organization may be the owner's.
                 exempted.append({key: values})
     return exempted
 

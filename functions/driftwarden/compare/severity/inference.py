@@ -79,11 +79,13 @@ def infer_severity(leaf: LeafChange, resource_type: str) -> Severity | None:
     if UNRELATED_WORDS.search(names.own):
         return None
     severities = [*_classify_weakening(names, leaf)]
-    if is_name(leaf.after) or (names.own.endswith("version") and is_active(leaf.after)):
+    selects_version = names.own.endswith("version") and is_active(leaf.after)
+    if is_name(leaf.after) or selects_version:
         severities += _classify_reference(names, leaf)
     if matches_types(resource_type, SECURITY_TYPES):
         severities.append(_SECURITY_CONTROL)
-    if _is_resource_switch(names, resource_type) and is_off(leaf.after) and not is_off(leaf.before):
+    was_turned_off = is_off(leaf.after) and not is_off(leaf.before)
+    if was_turned_off and _is_resource_switch(names, resource_type):
         severities.append(_DISABLED)
     return min(severities, key=lambda severity: severity.level.rank, default=None)
 
@@ -118,16 +120,22 @@ def infer_unsafe_value(leaf: LeafChange) -> bool:
     count, such as a `PUBLIC` endpoint or the `PLAINTEXT` type of a variable.
     """
     names = SettingNames.from_path(leaf.path)
-    keyword = get_keyword(leaf.after)
     if UNRELATED_WORDS.search(names.own) or FREE_TEXT_WORDS.search(names.own) or names.own.endswith("_check"):
         return False
-    if not is_name(leaf.after):
-        return any(_classify_weakening(names, leaf))
-    if not is_unset(leaf.before) and any(_classify_keywords(leaf)):
+    if is_name(leaf.after):
+        return _is_unsafe_keyword(names, leaf)
+    return any(_classify_weakening(names, leaf))
+
+
+def _is_unsafe_keyword(names: SettingNames, leaf: LeafChange) -> bool:
+    """Match a keyword that is weaker than the default, turns on public access, or is unsafe in itself."""
+    is_default_known = not is_unset(leaf.before)
+    if is_default_known and any(_classify_keywords(leaf)):
         return True
     if names.is_switch:
-        return not is_active(leaf.before) and _PUBLIC_ACCESS in _classify_switch(names.own, is_on=True)
-    return bool(UNSAFE_VALUES.search(keyword))
+        controls_public_access = _PUBLIC_ACCESS in _classify_switch(names.own, is_on=True)
+        return controls_public_access and not is_active(leaf.before)
+    return bool(UNSAFE_VALUES.search(get_keyword(leaf.after)))
 
 
 def _classify_weakening(names: SettingNames, leaf: LeafChange) -> Iterator[Severity]:
@@ -137,18 +145,21 @@ def _classify_weakening(names: SettingNames, leaf: LeafChange) -> Iterator[Sever
     was_on = is_active(leaf.before)
     is_on = is_active(leaf.after)
     if was_on != is_on:
-        # A removed structure is split into leaves, whose own names may not say what it was.
-        if is_unset(leaf.after):
-            subject = names.full
-        elif names.is_switch:
-            subject = names.qualified
-        else:
-            subject = names.own
-        yield from _classify_switch(subject, is_on=is_on)
+        yield from _classify_switch(_get_switched_name(names, leaf), is_on=is_on)
     if was_on and not is_on and _is_log_switch(names):
         yield _FEWER_LOGS
     if was_on and leaf.is_cleared and RESTRICTION_WORDS.search(names.qualified):
         yield _WIDER_ACCESS
+
+
+def _get_switched_name(names: SettingNames, leaf: LeafChange) -> str:
+    """Return the words that say what was turned on or off."""
+    if is_unset(leaf.after):
+        # A removed structure is split into leaves, whose own names may not say what it was.
+        return names.full
+    if names.is_switch:
+        return names.qualified
+    return names.own
 
 
 def _classify_keywords(leaf: LeafChange) -> Iterator[Severity]:
@@ -201,4 +212,7 @@ def _is_resource_switch(names: SettingNames, resource_type: str) -> bool:
     if names.is_switch:
         name += "_state"
     match = _RESOURCE_SWITCH.fullmatch(name)
-    return match is not None and noun.endswith(match[1] or "")
+    if match is None:
+        return False
+    switched = match[1]
+    return switched is None or noun.endswith(switched)

@@ -45,10 +45,10 @@ def classify_leaves(change: Difference, resource_type: str, access_tags: frozens
             if by_size := rate_size(part, resource_type):
                 severities.append(by_size)
 
-    if TAGS_RULE.severity in severities and get_changed_tag_keys(change) & {
-        key.lower() for key in access_tags
-    }:
-        severities.append(ACCESS_TAG)
+    if TAGS_RULE.severity in severities:
+        access_keys = {key.lower() for key in access_tags}
+        if get_changed_tag_keys(change) & access_keys:
+            severities.append(ACCESS_TAG)
     return severities
 
 
@@ -64,15 +64,18 @@ def _iter_assumed_changes(leaves: Iterable[LeafChange]) -> Iterator[LeafChange]:
 def classify_leaf(leaf: LeafChange, resource_type: str) -> Severity:
     """Return the highest matching severity, or else an inferred one. A stricter value is at most medium."""
     rules = get_rules_for_path(resource_type, leaf.path)
-    severities = [rule.severity for rule in rules if rule.when(leaf.before, leaf.after)]
+    by_rules = [rule.severity for rule in rules if rule.when(leaf.before, leaf.after)]
     if stricter := classify_tightening(leaf, resource_type):
-        minor = [item for item in severities if not item.level.is_at_least(SeverityLevel.HIGH)]
-        severities = minor or [stricter]
-    if not severities:
-        for part in (leaf, *split_document(leaf)):
-            if inferred := infer_severity(part, resource_type):
-                severities.append(inferred)
-    return min(severities, key=get_rank, default=DEFAULT_SEVERITY)
+        below_high = [item for item in by_rules if not item.level.is_at_least(SeverityLevel.HIGH)]
+        return min(below_high, key=get_rank, default=stricter)
+    if by_rules:
+        return min(by_rules, key=get_rank)
+
+    by_names = []
+    for part in (leaf, *split_document(leaf)):
+        if inferred := infer_severity(part, resource_type):
+            by_names.append(inferred)
+    return min(by_names, key=get_rank, default=DEFAULT_SEVERITY)
 
 
 def get_rank(severity: Severity) -> int:

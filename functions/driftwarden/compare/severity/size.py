@@ -58,17 +58,21 @@ def rate_size(leaf: LeafChange, resource_type: str) -> Severity | None:
     if after in (before, default) or is_switch or _is_harmless(leaf, resource_type):
         return None
 
-    if before is None:
-        # AWS fills some undeclared fields of a list element with zeros, but a limit of zero refuses all.
-        is_filled_in = is_unset(leaf.before) and "*" in leaf.path and not prop.name.endswith("Limit")
-        if after == 0 and not is_filled_in:
-            return ZERO
-        return None
     if after == 0:
+        if before is None and _may_be_filled_in(leaf, prop):
+            return None
         return ZERO
-    if _is_large_change(before, after):
+    if before is not None and _is_large_change(before, after):
         return _LARGE
     return None
+
+
+def _may_be_filled_in(leaf: LeafChange, prop: PropertyContext) -> bool:
+    """Match an undeclared field of a list element, which AWS may return as zero.
+
+    A limit never matches, because a limit of zero refuses all requests.
+    """
+    return is_unset(leaf.before) and "*" in leaf.path and not prop.name.endswith("Limit")
 
 
 def _get_leaf_property(resource_type: str, path: Path) -> PropertyContext:
