@@ -10,6 +10,7 @@ from unittest.mock import Mock, patch
 import pytest
 
 from driftwarden.core.model import Properties, Provenance, ResourceState
+from driftwarden.secrets import OfflineResolver, resolve_baseline
 from driftwarden.secrets.fetch import Resolution, ResolvedReference, SecretSource, UnresolvedReference
 from driftwarden.secrets.redact import Redactor
 from driftwarden.secrets.required_reads import get_needed_tokens, get_required_reads
@@ -45,7 +46,7 @@ def stored(monkeypatch: pytest.MonkeyPatch) -> dict[str, Resolution]:
     "record, live, is_needed",
     {
         "write-only": (WRITE_ONLY, {}, False),
-        "all references": (WRITE_ONLY, None, True),
+        "write-only but returned": (WRITE_ONLY, {"MasterUserPassword": "x"}, True),
         "also at a readable path": (
             replace(WRITE_ONLY, properties={"MasterUserPassword": REF, "EngineVersion": REF}),
             {},
@@ -54,8 +55,12 @@ def stored(monkeypatch: pytest.MonkeyPatch) -> dict[str, Resolution]:
         "only observed": (build_record({}, {"A": REF}), {}, True),
     },
 )
-def test_needed_references(record: ResourceState, live: Properties | None, is_needed: bool) -> None:
+def test_needed_references(record: ResourceState, live: Properties, is_needed: bool) -> None:
     assert (REF in get_needed_tokens(record, live)) is is_needed
+
+
+def test_write_only_reference_is_resolved_without_live_properties() -> None:
+    assert not resolve_baseline(WRITE_ONLY, build_state(), OfflineResolver()).is_provisional
 
 
 def test_scan_needs_no_permission_for_a_write_only_secret() -> None:
