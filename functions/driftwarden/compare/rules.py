@@ -273,16 +273,19 @@ class PropertyContext:
         return ABSENT
 
     def get_initial_value(
-        self, parent: Properties | None = None, resource: Properties | None = _NO_PROPERTIES
+        self, parent: Properties | None = None, resource: Properties = _NO_PROPERTIES
     ) -> Any:
         """Return the value that a new resource has if its template omits the property.
 
         This is the result of `get_default`, unless the service sets a value at creation that differs from a
-        missing one. That value can depend on the other properties of the `resource`. A resource that was
-        not read (None) gets the default.
+        missing one, such as a security group's outbound rule.
+
+        Args:
+            parent: The object that contains the property, if known.
+            resource: The resource's top-level properties, on which the value can depend.
         """
         initial = self.spec.initial_value
-        if initial is ABSENT or resource is None or callable(self.spec.default):
+        if initial is ABSENT or callable(self.spec.default):
             return self.get_default(parent)
         if callable(initial):
             return initial(resource)

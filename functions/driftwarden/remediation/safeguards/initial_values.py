@@ -31,7 +31,7 @@ def find_initial_value(result: ResourceScanResult, path: Path) -> Any:
         # Key-value pairs are independent of each other, so theirs always applies.
         is_omitted = get_value(record.properties, parent) is ABSENT or has_pairs(prop)
         if is_omitted and prop.spec.initial_value is not ABSENT:
-            initial = replace_value({}, parent, prop.get_initial_value(resource=result.live))
+            initial = replace_value({}, parent, prop.get_initial_value(resource=result.live or {}))
             value = get_element(record.resource_type, initial, path)
             if UNKNOWN in iter_nodes(value):
                 return ABSENT

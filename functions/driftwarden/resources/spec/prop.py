@@ -181,7 +181,7 @@ class Prop:
 
     @property
     def has_default(self) -> bool:
-        """Whether `default` or `initial_value` is declared. Read them with `PropertyContext.get_default`."""
+        """Whether `default` or `initial_value` is declared. See `PropertyContext.get_initial_value`."""
         return self.default is not ABSENT or self.initial_value is not ABSENT
 
     @property

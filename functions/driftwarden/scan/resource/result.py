@@ -122,7 +122,7 @@ class ResourceScanResult:
             return False
 
         # A compromised scanner could forge a snapshot, so a revert takes no free text from it.
-        known = [prop.get_initial_value(resource=self.live), difference.live, "", "true", "false"]
+        known = [prop.get_initial_value(resource=self.live or {}), difference.live, "", "true", "false"]
         texts = set(iter_strings(difference.expected)) - set(iter_strings(known))
         if is_hashed(difference.expected):
             return False

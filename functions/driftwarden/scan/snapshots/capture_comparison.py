@@ -55,7 +55,7 @@ class CaptureComparison:
         self._stored = {name: value for name, value in capture.items() if name not in (record.observed or ())}
         self._current = read_capture(result, record)
         root = get_root_context(record.resource_type)
-        merger = CaptureMerger(record, result.live, encoder, context)
+        merger = CaptureMerger(record, result.live or {}, encoder, context)
         self._expected = merger.merge(root, self._stored, self._current, get_template_values(result, record))
 
     def iter_changes(self) -> Iterator[Difference]:

@@ -43,7 +43,7 @@ class CaptureMerger:
     """Merges the values of one resource. Some defaults depend on its other `live_properties`."""
 
     record: ResourceState
-    live_properties: Properties | None
+    live_properties: Properties
     encoder: ValueEncoder
     context: ComparisonContext
 

@@ -118,7 +118,7 @@ class UnreportedFinding:
         """Return whether an undeclared value is a default, or belongs to AWS or to another resource."""
         path = self.live.path
         value = self.live.value
-        live = self.result.live
+        live = self.result.live or {}
         props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
         if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
             # The comparison found its owner, unless it merely matched cdkd's capture.
