@@ -47,7 +47,7 @@ def split_difference(differ: ResourceDiffer, live: Properties, whole: Difference
     return list(elements.diff()) or [whole]
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)  # The elements can contain secrets.
 class _KeyedElements:
     """The expected and live elements, by key, of the collection whose difference is `whole`."""
 
