@@ -1,35 +1,33 @@
 """Announces once that a scan no longer compares what an earlier scan did.
 
-For each resource, the history has a digest per declared path, marked as compared or not. For example,
-`+1a2b3c-4d5e6f` has one path of each kind. Digests omit list indexes, because a deployment can reorder a
-list. A path was lost if its digest is now compared less often and uncompared more often, so neither a new
-declaration nor a removed one is a loss.
+For example, a deploy replaces a queue's literal policy with a value that cannot be resolved. The history's
+`coverage` has what the last scans compared, by logical id.
 """
 
 from __future__ import annotations
 
-import zlib
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
-from typing import Any, Final
+from typing import Final
 
-from driftwarden.compare.coverage import is_editable
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, Path, ResourceState, SeverityLevel
+from driftwarden.core.model import Outcome, Path, SeverityLevel
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.findings.compared_paths import (
+    encode_coverage,
+    find_uncompared_paths,
+    is_no_longer_compared,
+)
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
 from driftwarden.reports.document import Notice
-from driftwarden.resources.registry import find_parent_type
 from driftwarden.secrets.redact import Redactor
 from driftwarden.version import __version__
 
-_COMPARED: Final = "+"
-_UNCOMPARED: Final = "-"
 _MAX_NAMED_PATHS: Final = 5
 _EMPTIED: Final = "The stack has no resource left to compare. Those that it had are no longer scanned."
 
@@ -59,9 +57,13 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
         if name not in records or resource.outcome is Outcome.DELETED or is_incomplete(resource):
             after[name] = before.get(name, "")
             continue
-        gaps = _index_gaps(resource, records[name])
-        after[name] = _encode(records[name], gaps)
-        lost = {path: why for path, why in gaps.items() if _is_lost(path, before.get(name, ""), after[name])}
+        gaps = find_uncompared_paths(resource, records[name])
+        after[name] = encode_coverage(records[name], gaps)
+        lost = {
+            path: why
+            for path, why in gaps.items()
+            if is_no_longer_compared(path, before.get(name, ""), after[name])
+        }
         notices.extend(_iter_loss_notices(resource, lost, findings.get(name, ()), evidence.inputs.redactor))
     if before and not after and not document.uncompared:
         notices.append(Notice(kind="coverageLost", message=_EMPTIED))
@@ -78,87 +80,6 @@ def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) ->
     if is_only_upgrade or evidence.document.destroyed:
         return {}
     return history.coverage
-
-
-def _index_gaps(resource: ResourceResult, record: ResourceState) -> dict[Path, str]:
-    """Return why paths were not compared, except for those that cannot be edited.
-
-    The empty path stands for the whole resource. If a path has several reasons, that of an unknown value
-    comes first, then that of a gap, and then that of the resource.
-    """
-    if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
-        return {(): resource.reason}
-    reasons = {gap.path: gap.reason or "its value is secret" for gap in resource.gaps}
-    reasons = dict.fromkeys(resource.unknown_paths, resource.reason) | reasons
-    for value in record.unknown_values:
-        # A value that the state lacks was still compared if current outputs supplied it and left no gap.
-        was_compared = record.current_outputs and not overlaps(value.path, reasons)
-        if not was_compared:
-            reasons[value.path] = value.reason
-
-    gaps = {}
-    for path, reason in reasons.items():
-        if not is_editable(record.resource_type, path):
-            continue
-        declared = _find_declared(record.properties, path)
-        if declared is not None:
-            gaps[declared] = reason
-    return gaps
-
-
-def _find_declared(value: Any, path: Path) -> Path | None:
-    """Return the path up to a text such as a JSON document, or None if it leads to an undeclared field."""
-    for length, step in enumerate(path):
-        if isinstance(value, str):
-            return path[:length]
-        value = dict(_iter_children(value)).get(step)
-        if value is None and len(path) > 1:
-            return None
-    return path
-
-
-def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
-    if isinstance(value, Mapping):
-        return iter(value.items())
-    if isinstance(value, list):
-        return enumerate(value)
-    return iter(())
-
-
-def _encode(record: ResourceState, gaps: Mapping[Path, str]) -> str:
-    """Return the marked digests of a resource's declared paths and child collections."""
-    collections = {}
-    if parent := find_parent_type(record.resource_type):
-        collections = {collection.name: None for collection in parent.children}
-
-    marks = [_UNCOMPARED + _digest(path) for path in gaps]
-    pending: list[tuple[Path, Any]] = [((), {**collections, **record.properties})]
-    while pending:
-        path, value = pending.pop()
-        if path not in gaps:
-            marks.append(_COMPARED + _digest(path))
-            pending += (((*path, step), item) for step, item in _iter_children(value))
-    return "".join(sorted(marks))
-
-
-def _digest(path: Path) -> str:
-    """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
-    steps = []
-    for step in path:
-        if isinstance(step, str):
-            steps.append(step)
-        else:
-            steps.append("*")
-    text = ".".join(steps)
-    return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
-
-
-def _is_lost(path: Path, before: str, after: str) -> bool:
-    compared = _COMPARED + _digest(path)
-    uncompared = _UNCOMPARED + _digest(path)
-    has_fewer_compared = after.count(compared) < before.count(compared)
-    has_more_uncompared = after.count(uncompared) > before.count(uncompared)
-    return has_fewer_compared and has_more_uncompared
 
 
 def _iter_loss_notices(

@@ -20,10 +20,11 @@ from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import select_members
+from driftwarden.notifications.message_limits import record_messages
 from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.policy import Decision
 from driftwarden.notifications.publisher import ChatResult, Published
-from driftwarden.notifications.recording import record_ended_members, record_messages, record_updates
+from driftwarden.notifications.recording import record_ended_members, record_updates
 
 R = TypeVar("R", bound=FactRecord)
 
