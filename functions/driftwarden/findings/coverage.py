@@ -57,15 +57,18 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
         if name not in records or resource.outcome is Outcome.DELETED or is_incomplete(resource):
             after[name] = before.get(name, "")
             continue
-        gaps = find_uncompared_paths(resource, records[name])
-        after[name] = encode_coverage(records[name], gaps)
+
+        uncompared = find_uncompared_paths(resource, records[name])
+        after[name] = encode_coverage(records[name], uncompared)
         lost = {
-            path: why
-            for path, why in gaps.items()
+            path: reason
+            for path, reason in uncompared.items()
             if is_no_longer_compared(path, before.get(name, ""), after[name])
         }
         notices.extend(_iter_loss_notices(resource, lost, findings.get(name, ()), evidence.inputs.redactor))
-    if before and not after and not document.uncompared:
+
+    has_lost_all_resources = bool(before) and not after and not document.uncompared
+    if has_lost_all_resources:
         notices.append(Notice(kind="coverageLost", message=_EMPTIED))
     update = {"coverage": after, "coverage_release": __version__}
     return history.add_notices(notices).model_copy(update=update)

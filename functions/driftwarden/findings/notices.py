@@ -46,7 +46,8 @@ def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[
 
     announced = _collect_announced(before, after)
     pending.extend(notice for notice in reported if _identify(notice) not in announced)
-    if after.destroyed_at and before.updated_at and not before.destroyed_at:
+    existed_before = bool(before.updated_at) and not before.destroyed_at
+    if existed_before and after.destroyed_at:
         pending.append(_DESTROYED)
     return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
 
@@ -70,22 +71,32 @@ def _identify(notice: Notice) -> str:
 
 def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str]:
     """Return the fingerprints and messages that need no further notice."""
-    announced = {_identify(notice) for notice in after.active_notices}
-    announced.update(_iter_known_as_ignored(before, after))
+    return {
+        *map(_identify, after.active_notices),
+        *_iter_known_as_ignored(before, after),
+        *_iter_already_suppressed(before),
+        *_iter_announced_by_end(before, after),
+    }
 
+
+def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of the accepted or critical values that were hidden before this scan.
+
+    These may have no active notice. A scan may have been unable to compare an accepted path, and release
+    0.5.0 had no notice for a critical value that a rule names.
+    """
     for finding in before.suppressed:
-        # These may have no active notice. A scan may have been unable to compare an accepted path, and
-        # release 0.5.0 had no notice for a critical value that a rule names.
         if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:
-            announced.add(finding.fingerprint)
+            yield finding.fingerprint
 
-    # The alert that closes a known finding announces that value.
+
+def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of known values that are now hidden. The end of their finding announces that."""
     known_values = {finding.key: finding.revisions.current for finding in before.findings}
     for finding in after.findings:
         value = known_values.get(finding.key)
         if value and finding.state in (FindingState.ACCEPTED, FindingState.IGNORED, FindingState.DECLARED):
-            announced.add(f"{finding.key} {value.digest}")
-    return announced
+            yield f"{finding.key} {value.digest}"
 
 
 def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:

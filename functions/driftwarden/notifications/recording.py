@@ -30,16 +30,12 @@ def record_updates(
         unsent_ids: The ids of its updates that a route still lacks.
         has_chat: Chat is in use. Otherwise it counts as having what the topic has.
     """
-    routes = {route: dict(get_sent_alerts(record.sent, route)) for route in Route}
+    last_alerts = {route: dict(get_sent_alerts(record.sent, route)) for route in Route}
     # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
     for update, grouping in sorted(sent, key=_get_revision):
-        routes[update.route][update.id] = replace(update.alert_record, grouping=grouping)
+        last_alerts[update.route][update.id] = replace(update.alert_record, grouping=grouping)
 
-    # The revision of each end or notice that all routes now have, by id.
-    finished = {}
-    for update, _ in sent:
-        if not update.alert_record.is_open and update.id not in unsent_ids:
-            finished[update.id] = update.alert_record.revision
+    finished = _index_finished(sent, unsent_ids)
     notices = [notice for notice in record.pending_notices if get_notice_id(notice) not in finished]
     problems = [problem for problem in record.problems if not _is_end_delivered(problem, finished)]
 
@@ -48,20 +44,30 @@ def record_updates(
     ids.update(problem.key for problem in problems)
     if isinstance(record, FindingHistory):
         ids.update(finding.revisions.id for finding in record.findings)
-    for route, alerts in routes.items():
-        routes[route] = {key: alert for key, alert in alerts.items() if key in ids}
-    chat = None
-    if has_chat and routes[Route.CHAT] != routes[Route.TOPIC]:
-        chat = routes[Route.CHAT]
+    for route, alerts in last_alerts.items():
+        last_alerts[route] = {key: alert for key, alert in alerts.items() if key in ids}
+
+    chat = None  # Chat's alerts are stored only while they differ from the topic's.
+    if has_chat and last_alerts[Route.CHAT] != last_alerts[Route.TOPIC]:
+        chat = last_alerts[Route.CHAT]
     return record.model_copy(
         update={
             "pending_notices": notices,
             "problems": problems,
             "sent": record.sent.model_copy(
-                update={"alerts": routes[Route.TOPIC], "urgent": routes[Route.URGENT], "chat": chat}
+                update={"alerts": last_alerts[Route.TOPIC], "urgent": last_alerts[Route.URGENT], "chat": chat}
             ),
         }
     )
+
+
+def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[str]) -> dict[str, int]:
+    """Return the revision of each end or notice that all routes now have, by id."""
+    finished = {}
+    for update, _ in sent:
+        if not update.alert_record.is_open and update.id not in unsent_ids:
+            finished[update.id] = update.alert_record.revision
+    return finished
 
 
 def _get_revision(entry: tuple[Update, str]) -> int:
