@@ -10,23 +10,20 @@ The trusted roles of a value are those for which an ignore rule would hide it.
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import Any, Final, Protocol
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.core.model import Path, SeverityLevel
+from driftwarden.findings.author_wait import can_wait_for_author
 from driftwarden.findings.digests import identify_value
 from driftwarden.findings.edits import Author, AuthorState, Edit
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.model import EVENT_HISTORY_LAG, FindingState, TrackedFinding
-from driftwarden.findings.revisions import MAX_DEFERRAL, add_value
+from driftwarden.findings.model import FindingState, TrackedFinding
+from driftwarden.findings.revisions import add_value
 
 MAX_EDITS: Final = 10
-_HOURLY_INTERVAL: Final = timedelta(minutes=75)
-"""The longest time between the runs of an hourly schedule, which has a flexible window."""
 _LOOKUP_DISABLED: Final = Author(state=AuthorState.UNCONFIRMED, doubt="the setting `attribution` is off")
 
 
@@ -66,9 +63,8 @@ class _AuthorTracker:
     ) -> None:
         self._event_history = event_history
         self._document = evidence.document
-        self._now = evidence.document.finished_at
-        self._next_scan_within = evidence.inputs.next_scan_within
-        self._last_full_scan = before.scanned_at
+        self._before = before
+        self._evidence = evidence
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
     def update(self, finding: TrackedFinding) -> TrackedFinding:
@@ -82,7 +78,10 @@ class _AuthorTracker:
             if created:
                 edits.append(created)
 
-        kept = tuple(replace(edit, can_wait=self._can_wait(edit)) for edit in edits[-MAX_EDITS:])
+        kept = tuple(
+            replace(edit, can_wait=can_wait_for_author(edit, self._before, self._evidence))
+            for edit in edits[-MAX_EDITS:]
+        )
         return replace(finding, revisions=replace(finding.revisions, edits=kept))
 
     def update_author(self, finding: TrackedFinding) -> TrackedFinding:
@@ -162,27 +161,6 @@ class _AuthorTracker:
         if reported := self._reported.get(finding.key):
             return identify_value(reported) == edit.digest
         return edit.is_undo and self._document.covers(finding.logical_id)
-
-    def _can_wait(self, edit: Edit) -> bool:
-        """Return whether the author is pending, and the next scan is soon enough to decide.
-
-        The wait depends on the edit's age:
-
-        1. Older than `EVENT_HISTORY_LAG`: only if the next lookup comes before `MAX_DEFERRAL` ends.
-        2. Younger, but a second full scan still finds no role: only if scans are frequent.
-        3. Otherwise: if scans are at least hourly.
-        """
-        author = edit.author
-        if author is None or author.state is not AuthorState.PENDING:
-            return False
-        if has_elapsed(edit.seen_at, self._now, EVENT_HISTORY_LAG):
-            next_lookup = max(self._next_scan_within, EVENT_HISTORY_LAG)
-            return not has_elapsed(edit.seen_at, self._now, MAX_DEFERRAL - next_lookup)
-        is_second_full_scan = not self._document.is_partial and edit.seen_at <= self._last_full_scan
-        if is_second_full_scan and not author.role:
-            # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
-            return timedelta() < self._next_scan_within < EVENT_HISTORY_LAG
-        return self._next_scan_within <= _HOURLY_INTERVAL
 
 
 def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
