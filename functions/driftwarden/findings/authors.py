@@ -52,7 +52,7 @@ def track_authors(
         event_history: None if the scan failed, or may not read event history.
     """
     tracker = _AuthorTracker(before, evidence, event_history)
-    findings = [tracker.update(finding) for finding in after.findings]
+    findings = [tracker.update_author_and_edits(finding) for finding in after.findings]
     suppressed = [tracker.update_author(finding) for finding in after.suppressed]
     return after.model_copy(update={"findings": findings, "suppressed": suppressed})
 
@@ -67,7 +67,7 @@ class _AuthorTracker:
         self._evidence = evidence
         self._reported = {self._document.get_key(finding): finding for finding in self._document.findings}
 
-    def update(self, finding: TrackedFinding) -> TrackedFinding:
+    def update_author_and_edits(self, finding: TrackedFinding) -> TrackedFinding:
         """Return an open or closed finding with its author and edits."""
         if finding.is_open:
             finding = self.update_author(finding)
@@ -90,10 +90,7 @@ class _AuthorTracker:
         if self._event_history is None or reported is None or not self._needs_author(finding, reported):
             return finding
         author = self._event_history.find(reported)
-        earlier_role = ""
-        if earlier := finding.attribution.author:
-            earlier_role = earlier.confirmed_role
-        if finding.is_open and earlier_role and earlier_role != author.confirmed_role:
+        if finding.is_open and _has_lost_confirmed_role(finding.attribution.author, author):
             # A late record shows another writer. The value may have had no alert because of the earlier role,
             # so it gets a new revision, which is judged again.
             finding = add_value(finding, finding)
@@ -118,17 +115,18 @@ class _AuthorTracker:
             return self._describe_live_value(finding, edit)
 
         is_undone = finding.state is FindingState.RESOLVED and revisions.current is None
-        if not (is_undone and earlier):
-            return None
-        edit = replace(edit, level=earlier[-1].level)
-        # Who undid an edit matters only if a tool made it.
-        if self._event_history and finding.evidence.observation and earlier[-1].possible_role:
+        if is_undone and earlier:
+            undone = earlier[-1]
+            return replace(edit, level=undone.level, author=self._find_undo_author(finding, undone))
+        return None
+
+    def _find_undo_author(self, finding: TrackedFinding, undone: Edit) -> Author | None:
+        """Return who restored the expected value. That matters only if a tool may have made the edit."""
+        observation = finding.evidence.observation
+        if self._event_history and observation and undone.possible_role:
             path = parse_path(finding.path)
-            author = self._event_history.find_new(
-                finding.logical_id, path, finding.evidence.observation.expected
-            )
-            edit = replace(edit, author=author)
-        return edit
+            return self._event_history.find_new(finding.logical_id, path, observation.expected)
+        return None
 
     def _refresh_edit(self, finding: TrackedFinding, edit: Edit) -> Edit:
         """Return a stored edit with what is now known about its author."""
@@ -138,7 +136,7 @@ class _AuthorTracker:
         if self._event_history is None or edit.author is None or edit.author.state is not AuthorState.PENDING:
             return edit
         last_seen = edit.seen_at
-        if self._is_unchanged(finding, edit):
+        if self._is_still_live(finding, edit):
             last_seen = self._document.started_at
         author = self._event_history.refresh(
             finding.logical_id, parse_path(finding.path), edit.author, last_seen
@@ -154,7 +152,7 @@ class _AuthorTracker:
             edit = replace(edit, author=_LOOKUP_DISABLED)
         return edit
 
-    def _is_unchanged(self, finding: TrackedFinding, edit: Edit) -> bool:
+    def _is_still_live(self, finding: TrackedFinding, edit: Edit) -> bool:
         """Return whether the scan still shows an edit of a closed finding: an undo, or a hidden value."""
         if finding.is_open or edit is not finding.revisions.edits[-1]:
             return False
@@ -167,3 +165,9 @@ def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
     """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
     current = finding.revisions.current
     return finding.is_open and current is not None and current.digest == finding.digest
+
+
+def _has_lost_confirmed_role(earlier: Author | None, current: Author) -> bool:
+    if earlier is None or not earlier.confirmed_role:
+        return False
+    return earlier.confirmed_role != current.confirmed_role
