@@ -87,9 +87,7 @@ def _compare_with_previous(
     """Return this run's inventory, with the stacks that are new or removed since the previous run."""
     selection = {key: event.fleet[key] for key in ("source", "include", "regions") if key in event.fleet}
     listed_at = format_timestamp(parse_timestamp(event.started))
-    appeared_at = listed_at
-    if selection != previous.selection:
-        appeared_at = ""  # A stack that only another selection adds is not new.
+    has_new_selection = selection != previous.selection
 
     # Both sides leave out the same stacks, so that a newly excluded stack does not count as removed.
     watched, excluded = _divide_known_stacks(previous, precedence, settings.exclusions)
@@ -98,7 +96,9 @@ def _compare_with_previous(
         source: _omit_skipped(precedence, settings.exclusions, source, listing)
         for source, listing in listed.stacks.items()
     }
-    changes = refresh_inventory(watched_now, watched_before, listed.accounts, appeared_at)
+    changes = refresh_inventory(
+        watched_now, watched_before, listed.accounts, listed_at, has_new_selection=has_new_selection
+    )
 
     run_fields = {
         "marks": listed.marks,

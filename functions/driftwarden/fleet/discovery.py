@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Final
 
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import StackId, StackRef
@@ -27,6 +28,8 @@ from driftwarden.fleet.inventory import (
 )
 from driftwarden.fleet.listing import StackListing, is_valid_ref
 from driftwarden.fleet.sources import StateSource
+
+_UNKNOWN_TIME: Final = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +51,9 @@ def refresh_inventory(
     listings: Mapping[StateSource, StackListing],
     previous: StackInventory,
     accounts: MemberAccounts,
-    now: str = "",
+    now: str,
+    *,
+    has_new_selection: bool = False,
 ) -> InventoryChanges:
     """Compare the listed stacks with the previous inventory.
 
@@ -56,13 +61,17 @@ def refresh_inventory(
         listings: The stacks of each state source, with redacted problems. Each source has a role ARN.
         previous: Inventory of the previous run. Its stacks are retained where there is a problem.
         accounts: The organization's accounts.
-        now: The `appeared_at` of a stack that the previous run would have listed. After an outage,
-            that time is the start of the outage.
+        now: When the run started (ISO 8601).
+        has_new_selection: The fleet's `source`, `include` or `regions` differ from those of the previous run.
+            A stack that is listed for the first time may then be old.
     """
-    builder = _MemberBuilder(previous, now)
+    builder = _MemberBuilder(previous, now, has_new_selection=has_new_selection)
     members, stack_failures = _collect_members(listings, builder)
     failures = [*accounts.failures, *list_unreadable_places(listings, previous, accounts), *stack_failures]
-    retained, destroyed = _split_missing_members(listings, previous, members, now)
+
+    # The start of an outage later dates the stacks that appear, but a new selection can add older ones.
+    outage_start = _UNKNOWN_TIME if has_new_selection else now
+    retained, destroyed = _split_missing_members(listings, previous, members, outage_start)
 
     current = set(members)
     current.update(member.stack_id for member in (*retained, *destroyed))
@@ -85,9 +94,10 @@ def refresh_inventory(
 class _MemberBuilder:
     """Builds the member for a listed stack, with the times that earlier runs recorded."""
 
-    def __init__(self, previous: StackInventory, now: str) -> None:
+    def __init__(self, previous: StackInventory, now: str, *, has_new_selection: bool) -> None:
         self.known = {member.stack_id: member for member in (*previous.excluded, *previous.members)}
         self._now = now
+        self._has_new_selection = has_new_selection
         self._readable_accounts = set(previous.listed_accounts)
         self._failed_places = {failure.source for failure in previous.gaps}
         self._outage_starts: dict[object, str] = {}
@@ -117,19 +127,19 @@ class _MemberBuilder:
         )
 
     def _estimate_creation_time(self, source: StateSource, region: str) -> str:
-        """Return when a new stack appeared, or "" if it may be older than the watch of its region.
+        """Return when a new stack appeared. That is unknown if it may be older than the watch of its region.
 
         If the previous run listed the region, the stack appeared about now. After an outage, it can have
         appeared at any time since the outage began, so that time is used.
         """
-        if not self._now:
-            return ""
+        if self._has_new_selection:
+            return _UNKNOWN_TIME
         if (
             source.account in self._readable_accounts
             and describe_region(source, region) not in self._failed_places
         ):
             return self._now
-        return self._outage_starts.get((source.key, region), "")
+        return self._outage_starts.get((source.key, region), _UNKNOWN_TIME)
 
 
 def _collect_members(
@@ -156,7 +166,7 @@ def _split_missing_members(
     listings: Mapping[StateSource, StackListing],
     previous: StackInventory,
     listed: Mapping[StackId, FleetMember],
-    now: str,
+    outage_start: str,
 ) -> tuple[list[FleetMember], list[FleetMember]]:
     """Return the known stacks that could not be listed, and those that were destroyed.
 
@@ -174,14 +184,14 @@ def _split_missing_members(
         source = sources[member.source_key]
         listing = listings[source]
         if listing.has_failed or member.region in listing.problems:
-            retained.append(_mark_unlisted(member, now))
+            retained.append(_mark_unlisted(member, outage_start))
         elif source.includes(member.stack_id.ref) and is_valid_ref(member.stack_id.ref):
             destroyed.append(member.model_copy(update={"due_since": ""}))
     return retained, destroyed
 
 
-def _mark_unlisted(member: FleetMember, now: str) -> FleetMember:
-    since = member.unlisted_since if member.is_unlisted else now
+def _mark_unlisted(member: FleetMember, outage_start: str) -> FleetMember:
+    since = member.unlisted_since if member.is_unlisted else outage_start
     return member.model_copy(update={"is_unlisted": True, "unlisted_since": since})
 
 

@@ -48,7 +48,7 @@ def discover(states: States, before: StackInventory | None = None, **overrides: 
 
     previous = before or StackInventory(fleet="shops")
     return refresh_inventory(
-        {s: list_stacks(s) for s in make_sources(**overrides)}, previous, MemberAccounts()
+        {s: list_stacks(s) for s in make_sources(**overrides)}, previous, MemberAccounts(), NOW
     )
 
 
@@ -138,7 +138,10 @@ def test_state_without_region_does_not_affect_others() -> None:
 def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     both = [*make_sources(state_bucket="one"), *make_sources(state_bucket="two")]
     changes = refresh_inventory(
-        dict.fromkeys(both, StackListing([make_ref("Shop")])), StackInventory(fleet="shops"), MemberAccounts()
+        dict.fromkeys(both, StackListing([make_ref("Shop")])),
+        StackInventory(fleet="shops"),
+        MemberAccounts(),
+        NOW,
     )
     assert [member.state_bucket for member in changes.discovered] == ["one", "one"]
     assert [failure.reason for failure in changes.inventory.gaps] == [
@@ -153,7 +156,7 @@ class TestRegions:
     def refresh(self, before: StackInventory, problems: dict[str, str], *stacks: str) -> InventoryChanges:
         """Run discovery for stacks that are each named after their region."""
         refs = [StackRef(region, region, SourceKind.CLOUDFORMATION) for region in stacks]
-        return refresh_inventory({self.source: StackListing(refs, problems)}, before, MemberAccounts())
+        return refresh_inventory({self.source: StackListing(refs, problems)}, before, MemberAccounts(), NOW)
 
     def test_denied_region_keeps_its_stacks_and_hides_no_other_removal(self) -> None:
         first = self.refresh(StackInventory(fleet="shops"), {}, "sa-east-1", "eu-west-1")
@@ -195,7 +198,7 @@ class TestListing:
             patch.object(Clients, "account_id", ACCOUNTS[0]),
         ):
             listings = {s: list_source_stacks(s, Clients(region="eu-west-1")) for s in self.sources}
-        return refresh_inventory(listings, before or StackInventory(fleet="shops"), MemberAccounts())
+        return refresh_inventory(listings, before or StackInventory(fleet="shops"), MemberAccounts(), NOW)
 
     @pytest.mark.parametrize("error", [ReadTimeoutError(endpoint_url="url"), DriftwardenError("Too late.")])
     def test_region_that_hangs_is_named_and_stops_no_other(self, error: Exception) -> None:
@@ -221,3 +224,14 @@ class TestListing:
 def test_inventory_round_trips() -> None:
     inventory = discover({ACCOUNTS[0]: [make_ref("Shop")], ACCOUNTS[1]: "denied"}).inventory
     assert StackInventory.model_validate_json(inventory.to_json_bytes()) == inventory
+
+
+@pytest.mark.parametrize(("has_new_selection", "expected"), [(False, NOW), (True, "")])
+def test_new_selection_dates_neither_a_stack_nor_an_outage(has_new_selection: bool, expected: str) -> None:
+    before = discover({ACCOUNTS[0]: [], ACCOUNTS[1]: [make_ref("Old")]}).inventory
+    readable, denied = make_sources()
+    listings = {readable: StackListing([make_ref("New")]), denied: StackListing((), {"": "denied"})}
+    changes = refresh_inventory(listings, before, MemberAccounts(), NOW, has_new_selection=has_new_selection)
+    added, retained = changes.inventory.members
+    assert added.appeared_at == expected
+    assert retained.unlisted_since == expected
