@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import StackState
+from driftwarden.core.model import StackRef, StackState
 from driftwarden.findings.evidence import ScanInputs
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
@@ -26,6 +26,7 @@ class Comparison:
     Attributes:
         owner: None keeps the owner that the finding history has.
         rules: The record of the rule file that the scan used.
+        nested_stacks: Those that the full scan of a listed stack found, even if it failed.
     """
 
     document: ScanReport
@@ -34,6 +35,7 @@ class Comparison:
     attributor: Attributor | None = None
     author_finder: AuthorFinder | None = None
     rules: RecordedRules = RecordedRules()  # noqa: RUF009 - immutable
+    nested_stacks: tuple[StackRef, ...] = ()
 
 
 def describe_failure(context: ScanContext, error: Exception) -> Comparison:

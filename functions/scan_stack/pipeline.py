@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 from typing import Final
@@ -54,27 +54,38 @@ _PUBLISH_MARGIN: Final = timedelta(seconds=90)
 """Time reserved for finishing the requests in flight, storing the report and publishing the alert."""
 
 
-def compare_stack(context: ScanContext, snapshots: SnapshotStore, nested: list[StackRef]) -> Comparison:
-    """Scan the stack, and append its nested stacks to `nested`. Any error becomes a failure report."""
-    notices: list[Notice] = []
+@dataclass(slots=True)
+class ScanProgress:
+    """What a scan has found so far, and is still needed if it then fails.
+
+    Attributes:
+        nested_stacks: They are scanned even if their parent's state is unreadable.
+        index_notices: The notices from saving the stack's resource index.
+    """
+
+    nested_stacks: list[StackRef] = field(default_factory=list)
+    index_notices: list[Notice] = field(default_factory=list)
+
+
+def compare_stack(context: ScanContext, snapshots: SnapshotStore) -> Comparison:
+    """Scan the stack. Any error except `ScanSkipped` becomes a failure report."""
+    progress = ScanProgress()
     try:
-        comparison = run_scan(context, snapshots, nested, notices)
+        comparison = run_scan(context, snapshots, progress)
     except ScanSkipped:
         raise
     except Exception as error:
         logger.exception("Scan failed")
         comparison = describe_failure(context, error)
-    return replace(comparison, document=comparison.document.add_notices(notices))
+
+    document = comparison.document.add_notices(progress.index_notices)
+    return replace(comparison, document=document, nested_stacks=tuple(progress.nested_stacks))
 
 
-def run_scan(
-    context: ScanContext, snapshots: SnapshotStore, nested: list[StackRef], notices: list[Notice]
-) -> Comparison:
-    """Compare the requested resources with the recorded state and the snapshot.
+def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgress) -> Comparison:
+    """Compare the requested resources with the recorded state and the snapshot, and fill in `progress`.
 
-    A full scan appends the stack's nested stacks to `nested`, even if its own state is unreadable.
     Resources that are not read shortly before the function's timeout are reported as not compared.
-    The notices about the stack's resource index are appended to `notices`, even if the scan then fails.
 
     Raises:
         ScanSkipped: A partial scan must wait for a deployment, or has nothing to read.
@@ -94,7 +105,7 @@ def run_scan(
         loading_reverts = pool.submit(_load_unconfirmed, store, event.ref)
         loading_state = pool.submit(_load_state, store, event)
         if event.is_full_listed_scan:
-            nested.extend(find_nested_stacks(store, event.ref))
+            progress.nested_stacks = find_nested_stacks(store, event.ref)
         state = loading_state.result()
     if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
@@ -116,7 +127,7 @@ def run_scan(
     rate_limiter = RateLimiter(deadline, share=BACKGROUND_SHARE * event.quota_share)
 
     def scan_state(state: StackState) -> StackReport:
-        notices.extend(_save_resource_index(context, state))
+        progress.index_notices.extend(_save_resource_index(context, state))
         (report,) = scan_stacks(
             [state], clients, settings=settings, redactor=redactor, rate_limiter=rate_limiter
         )

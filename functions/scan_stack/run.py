@@ -71,7 +71,8 @@ def _scan_stack(context: ScanContext, nested: list[StackRef]) -> dict[str, Any]:
     )
     try:
         with _alert_before_timeout(context, unsaved):
-            comparison = compare_stack(context, snapshots, nested)
+            comparison = compare_stack(context, snapshots)
+        nested.extend(comparison.nested_stacks)
         children = []
         if context.tracks_nested:
             children = [ref.name for ref in nested]
