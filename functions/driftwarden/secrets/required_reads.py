@@ -49,8 +49,6 @@ def get_needed_tokens(record: ResourceState, live: Properties) -> tuple[str, ...
     unneeded: Counter[str] = Counter()
     for path in list_unneeded_paths(record, live):
         unneeded.update(iter_tokens(get_nested_value(record.properties, path)))
-    if not unneeded:
-        return tokens
 
     elsewhere = Counter(iter_tokens(record.properties)) - unneeded
     return tuple(token for token in tokens if token in elsewhere or token not in unneeded)

@@ -8,6 +8,7 @@ from unittest.mock import patch
 import pytest
 
 from driftwarden.core.model import ResourceState
+from driftwarden.gate.iam.arn_names import find_placeholder_values
 from driftwarden.gate.iam.resource_arns import ArnScope, resolve_arns
 from tests.support.scanners import make_record
 from tests.support.tables import table
@@ -163,3 +164,7 @@ def test_arn_without_a_kind_does_not_match_every_type() -> None:
     formats = {"test:Update": ("arn:aws:test:::{}", "arn:aws:test:::zone/{}")}
     with patch("driftwarden.gate.iam.resource_arns.load_formats", return_value=formats):
         assert "zone/b" in resolve_names("test:Update", make_state("Test::Item", "a", ZoneId="b"))
+
+
+def test_composite_id_of_numbers_fills_no_placeholder() -> None:
+    assert find_placeholder_values("arn:aws:test:::item/{}/{}", make_state("Test::Item", "1|2")) == []

@@ -149,3 +149,10 @@ def test_run_is_unconfirmed_if_nothing_else_is_open(
 ) -> None:
     results = [result("Orders"), result("Returns", RevertStatus.UNCONFIRMED)]
     assert determine_run_status(decision, results, verification(Orders=IN_SYNC)) is RunStatus.UNCONFIRMED
+
+
+def test_deletion_of_another_resource_does_not_fail_a_revert(result: Make, verification: Make) -> None:
+    deleted = RemainingDrift(logical_id="Other", path="", severity=SeverityLevel.HIGH, reason="", live="")
+    rescan = verification(Orders=IN_SYNC).model_copy(update={"still_drifted": [deleted]})
+    (settled,), _ = reconcile_results([result("Orders", RevertStatus.UNCONFIRMED)], rescan)
+    assert settled.status is RevertStatus.REVERTED
