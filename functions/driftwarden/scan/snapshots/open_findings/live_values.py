@@ -91,37 +91,42 @@ def check_live_value(result: ResourceScanResult, finding: TrackedFinding, hasher
     path = parse_path(finding.path)
     result = result.select_copy(get_target(path))
     path = remove_target(path)
-    stored = get_stored_hash(finding)
+    stored_hash = get_stored_hash(finding)
     # Hash a dummy value, to see whether the stored hash was made with the current key.
-    has_hash = is_comparable(stored, hash_live_value(hasher, result.record, (), ""))
+    has_usable_hash = is_comparable(stored_hash, hash_live_value(hasher, result.record, (), ""))
 
-    # 1. Read each value that the path can stand for.
-    is_masked = MASK in finding.path and finding.kind is not Kind.ADDITION
-    candidates = [path]
-    if is_masked:
-        candidates = list(_iter_masked_paths(result, path))
-    values = [read_live_value(result, candidate, finding.kind) for candidate in candidates]
-    found = list(zip(candidates, values, strict=True))
+    is_path_masked = MASK in finding.path and finding.kind is not Kind.ADDITION
+    possible_paths = [path]
+    if is_path_masked:
+        possible_paths = list(_iter_masked_paths(result, path))
+    values = {item: read_live_value(result, item, finding.kind) for item in possible_paths}
 
-    # 2. Look for the one with the finding's hash.
-    for candidate, value in found:
-        if has_hash and hash_live_value(hasher, result.record, candidate, value) == stored:
-            return LiveValue(candidate, value, is_changed=False)
-    is_ambiguous = is_masked and bool(found) and not has_hash
-    if contains_unknown(found) or is_ambiguous:
+    if has_usable_hash:
+        for possible_path, value in values.items():
+            if hash_live_value(hasher, result.record, possible_path, value) == stored_hash:
+                return LiveValue(possible_path, value, is_changed=False)
+
+    is_ambiguous = is_path_masked and bool(values) and not has_usable_hash
+    if contains_unknown(list(values.items())) or is_ambiguous:
         return LiveValue(path, UNKNOWN, is_changed=None)
+    if is_path_masked:
+        # No entry has the hash, so the reported one is gone.
+        return _compare_digest(result, finding, path, ABSENT, hash_differs=has_usable_hash)
+    return _compare_digest(result, finding, path, values[path], hash_differs=has_usable_hash)
 
-    # 3. Compare the digest of the value as a report shows it.
-    value = ABSENT  # For a masked path, no entry had the hash, so the reported one is gone.
-    if not is_masked:
-        (value,) = values
+
+def _compare_digest(
+    result: ResourceScanResult, finding: TrackedFinding, path: Path, value: Any, *, hash_differs: bool
+) -> LiveValue:
+    """Compare a value that no hash identified with the finding's, in the form that a report shows."""
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
     if MASK not in str(shown) and digest_live_value(shown) == (finding.revisions.current or finding).digest:
         return LiveValue(path, value, is_changed=False)
+
     # A finding leaves out the elements that other resources add, so its digest is not that of the list.
     prop = get_property(finding.type, path)
     is_shared = value is not ABSENT and prop.schema_path in prop.rules.owned_by
-    if not has_hash and (MASK in str(shown) or is_shared):
+    if not hash_differs and (MASK in str(shown) or is_shared):
         return LiveValue(path, value, is_changed=None)
     return LiveValue(path, value, is_changed=True)
 
