@@ -88,12 +88,7 @@ class EvidenceBuilder:
         if encoder.is_secret(path, value):
             seen = _hide_values(seen)
 
-        if seen.expected is not None:
-            expected = seen.expected
-        elif value is ABSENT:
-            expected = MASK  # Something was removed, but we did not store what.
-        else:
-            expected = ABSENT
+        expected = _recall_expected(seen, value)
         is_child = finding.kind is Kind.ADDITION and value is not UNKNOWN
         if not is_child:
             value = encoder.encode_value(path, value)
@@ -121,37 +116,16 @@ class EvidenceBuilder:
     def _build(
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> Evidence:
-        """Return the evidence for a difference, with the earlier finding that it continues.
-
-        That finding is searched by masked path, then by hash, then by unmasked path, and last among the
-        findings of the same list. `unclaimed` has the findings by path and by hash. A match by masked path
-        removes that entry, so that no second difference takes it.
-        """
+        """Return the evidence for a difference, with the earlier finding that it continues."""
         masked_path = result.mask_path(item)
         value = item.live
         if masked_path and item.kind is not Kind.ADDITION:
             value = read_live_value(result, item.path, item.kind)
 
         seen = self._observe(result, item, masked_path, value)
-        same_value = None
-        if seen.hash:
-            same_value = unclaimed.get(seen.hash)
-
-        # Several differences can have the same masked path. The first is the one without a number.
-        if finding := unclaimed.pop(format_path(masked_path), None):
-            # The hash is of the whole value. A difference that is only a part of it can grow while the hash
-            # stays the same, so it does not count as unchanged.
-            is_unchanged = same_value is finding and (item.unhashed or item).live == value
-            previous = _PreviousFinding(finding.key, is_unchanged, get_stored_hash(finding))
-        elif same_value:  # The mask in its path has changed.
-            previous = _PreviousFinding(same_value.key, is_unchanged=True)
-        elif finding := unclaimed.get(format_path(item.path)):  # Its path was not masked before.
-            previous = _PreviousFinding(finding.key, is_unchanged=False)
-        elif finding := self._find_regrouped(result, item, unclaimed):
-            previous = _PreviousFinding(finding.key, is_unchanged=True)
-        else:
-            previous = _PreviousFinding()
-
+        previous = self._claim_previous(
+            result, item, unclaimed, masked_path=masked_path, value=value, live_hash=seen.hash
+        )
         return Evidence(
             expectation=self.expectations.build(result, masked_path),
             # Without the key, a masked value keeps its identity until a later scan can check it.
@@ -161,6 +135,39 @@ class EvidenceBuilder:
             previous_key=previous.key,
             is_unchanged=previous.is_unchanged,
         )
+
+    def _claim_previous(
+        self,
+        result: ResourceScanResult,
+        item: Difference,
+        unclaimed: dict[str, TrackedFinding],
+        *,
+        masked_path: Path,
+        value: Any,
+        live_hash: str,
+    ) -> _PreviousFinding:
+        """Find the earlier finding that a difference continues.
+
+        `unclaimed` has the findings by path and by hash. A match by masked path removes that entry, so that
+        no second difference takes it.
+        """
+        same_value = None
+        if live_hash:
+            same_value = unclaimed.get(live_hash)
+
+        # Several differences can have the same masked path. The first is the one without a number.
+        if finding := unclaimed.pop(format_path(masked_path), None):
+            # The hash is of the whole value. A difference that is only a part of it can grow while the hash
+            # stays the same, so it does not count as unchanged.
+            is_unchanged = same_value is finding and (item.unhashed or item).live == value
+            return _PreviousFinding(finding.key, is_unchanged, get_stored_hash(finding))
+        if same_value:  # The mask in its path has changed.
+            return _PreviousFinding(same_value.key, is_unchanged=True)
+        if finding := unclaimed.get(format_path(item.path)):  # Its path was not masked before.
+            return _PreviousFinding(finding.key, is_unchanged=False)
+        if finding := self._find_regrouped(result, item, unclaimed):
+            return _PreviousFinding(finding.key, is_unchanged=True)
+        return _PreviousFinding()
 
     def _observe(
         self, result: ResourceScanResult, item: Difference, masked_path: Path, value: Any
@@ -228,6 +235,15 @@ class EvidenceBuilder:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
         record = self.scanner.state.records[result.record.logical_id]
         return ValueEncoder(record, result.resolved_baseline, self.hasher)
+
+
+def _recall_expected(seen: Observation, live_value: Any) -> Any:
+    """Return the expected value to show for a finding that the comparison no longer reports."""
+    if seen.expected is not None:
+        return seen.expected
+    if live_value is ABSENT:
+        return MASK  # Something was removed, but we did not store what.
+    return ABSENT
 
 
 def _hide_values(seen: Observation) -> Observation:
