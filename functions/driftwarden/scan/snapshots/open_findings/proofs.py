@@ -21,7 +21,7 @@ from driftwarden.compare.elements import get_element, get_property
 from driftwarden.compare.template_alignment import align_template
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Path, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model import TrackedFinding
@@ -76,7 +76,7 @@ class UnreportedFinding:
         """
         path = self.live.path
         check = self.result.code_check
-        if self.before.has_hash and self.now.has_hash and self._is_unchanged("snapshot"):
+        if self._was_compared_with_same_hash():
             return True
         if path == (CODE_HASH,) and check and check.expected_hash:
             return bool(check.expected_hash == self.live.value)
@@ -87,7 +87,7 @@ class UnreportedFinding:
         if declared is not ABSENT:
             return self._has_same_expectation() or self._has_declared_value(declared)
         is_known = self._has_same_expectation() or self._has_implied_value()
-        return is_known and not self._needs_hidden_sibling()
+        return is_known and not self._relies_on_hidden_attachment()
 
     @property
     def _is_captured_by_cdkd(self) -> bool:
@@ -95,18 +95,30 @@ class UnreportedFinding:
 
     def _has_same_expectation(self) -> bool:
         """Return whether the comparison used the expected value against which it reported the finding."""
-        fields = ["declared"]
-        # If the expected value can come from a capture, nothing may have renewed that capture either.
-        if self.finding.evidence.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,):
-            fields += ("snapshot", "deployment", "captured", "has_capture")
-        return self._is_unchanged(*fields)
+        before = self.before
+        now = self.now
+        if not self._can_compare_expectations() or before.declared != now.declared:
+            return False
 
-    def _is_unchanged(self, *fields: str) -> bool:
-        """Return whether the resource and these fields of its expectation are as in its last report."""
+        may_come_from_capture = (
+            self.finding.evidence.from_snapshot or self._is_captured_by_cdkd or self.live.path == (CODE_HASH,)
+        )
+        if may_come_from_capture:
+            return _has_same_capture(before, now)
+        return True
+
+    def _was_compared_with_same_hash(self) -> bool:
+        """Return whether both scans compared the value with a hash from the same snapshot."""
+        if not (self.before.has_hash and self.now.has_hash):
+            return False
+        return self._can_compare_expectations() and self.before.snapshot == self.now.snapshot
+
+    def _can_compare_expectations(self) -> bool:
+        """Return whether `before` is from a comparison that reported the finding, for the same resource."""
         seen = self.finding.evidence.observation
         if self.finding.closure.remains_live or (seen and seen.is_unproven):
-            return False  # The stored expectation is from a scan whose comparison did not report it.
-        return all(getattr(self.before, name) == getattr(self.now, name) for name in ("identity", *fields))
+            return False
+        return self.before.identity == self.now.identity
 
     def _has_declared_value(self, declared: Any) -> bool:
         """Return whether the template's value covers what the finding reported."""
@@ -124,19 +136,14 @@ class UnreportedFinding:
             # The comparison found its owner, unless it merely matched cdkd's capture.
             return self.is_redeclared or not self._is_captured_by_cdkd
 
-        neighbours = get_value(live, path[:-1])
-        default = props[-1].get_initial_value(neighbours, live)
-        if default in (ABSENT, UNKNOWN):
-            default = get_element(
-                self.finding.type, {path[0]: props[0].get_initial_value(resource=live)}, path
-            )
+        default = _find_initial_value(self.finding.type, live, path)
         if default not in (ABSENT, UNKNOWN) and value is not ABSENT:
             return bool(default == value)
         # Removing the declaration is how a template says "off".
         is_off = value in (ABSENT, False) or is_deeply_empty(value)
         return is_off and not self.finding.evidence.from_snapshot
 
-    def _needs_hidden_sibling(self) -> bool:
+    def _relies_on_hidden_attachment(self) -> bool:
         """Return whether the value is a difference without the stack's resources that have unknown values."""
         scanner = self.scanner
         record = self.result.record
@@ -175,6 +182,26 @@ def scan_without(
     state = replace(scanner.state, records=records)
     context = replace(scanner.context, siblings=records)
     return replace(scanner, state=state, context=context).scan_resource(records[record.logical_id])
+
+
+def _has_same_capture(before: Expectation, now: Expectation) -> bool:
+    """Return whether neither a deploy nor a new snapshot has renewed the capture."""
+    return (
+        before.snapshot == now.snapshot
+        and before.deployment == now.deployment
+        and before.captured == now.captured
+        and before.has_capture == now.has_capture
+    )
+
+
+def _find_initial_value(resource_type: str, live: Properties, path: Path) -> Any:
+    """Return the value that AWS sets at a path, on its own or as a part of its top-level property."""
+    neighbours = get_value(live, path[:-1])
+    value = get_property(resource_type, path).get_initial_value(neighbours, live)
+    if value not in (ABSENT, UNKNOWN):
+        return value
+    top_level = get_property(resource_type, path[:1]).get_initial_value(resource=live)
+    return get_element(resource_type, {path[0]: top_level}, path)
 
 
 def _is_hidden(declared: Any) -> bool:
