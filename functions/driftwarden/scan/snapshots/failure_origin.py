@@ -2,6 +2,9 @@
 
 There are two kinds of evidence. The snapshot shows the values from before the operation. The stack's events
 record versions of a resource's properties: as last deployed, and as the failed write tried to set them.
+
+For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 is CloudFormation's, and 90 is an
+edit. If neither the snapshot nor the events show the earlier value, the origin of 90 can be unknown.
 """
 
 from __future__ import annotations
@@ -56,11 +59,9 @@ class OriginFinder:
         is_deleted_resource = not item.path
         if is_deleted_resource:
             return self._find_origin_of_deletion(item)
-        if item.path in self._correct_paths or self._was_detached(item):
+        if self._was_left_by_operation(item):
             return Origin.CLOUDFORMATION
-        if any(self._matches_version(item, rescan) for rescan in self._version_scans):
-            return Origin.CLOUDFORMATION
-        if self._is_certain_edit(item) or self._is_open(item) or self._is_critical(item):
+        if self._is_certain_edit(item) or self._has_open_finding(item) or self._is_critical(item):
             return Origin.EDIT
         return Origin.UNKNOWN
 
@@ -72,6 +73,12 @@ class OriginFinder:
     def _may_differ_from_template(self) -> bool:
         """Whether the resource may have been deployed with other properties than the template's."""
         return self._logical_id in self.operation.uncertain
+
+    def _was_left_by_operation(self, item: Difference) -> bool:
+        """Return whether the live value is from before the operation, or one that the operation set."""
+        if item.path in self._previously_correct_paths or self._was_removed_by_failed_deletion(item):
+            return True
+        return any(self._matches_version(item, rescan) for rescan in self._version_scans)
 
     def _find_origin_of_deletion(self, deletion: Difference) -> Origin:
         if self._logical_id in self.operation.undeleted | self.operation.uncreated:
@@ -93,7 +100,7 @@ class OriginFinder:
         if (
             self.snapshot
             and self.snapshot.deployment
-            and self.snapshot.deployment.declarations == self._declarations
+            and self.snapshot.deployment.declarations == self._template_digests
         ):
             return False
         return not self._has_all_versions()
@@ -103,12 +110,12 @@ class OriginFinder:
         return all(self._logical_id in version.recorded for version in self.operation.load_versions())
 
     @cached_property
-    def _declarations(self) -> dict[str, str]:
+    def _template_digests(self) -> dict[str, str]:
         """The digests of the template's properties, in the form that a snapshot stores."""
         record = self.scanner.state.records[self._logical_id]
         return {name: digest_declaration(record, (name,)) for name in record.properties}
 
-    def _was_detached(self, item: Difference) -> bool:
+    def _was_removed_by_failed_deletion(self, item: Difference) -> bool:
         """Return whether a deletion that failed halfway removed the value.
 
         For example, IAM deletes a role only after its policies are gone.
@@ -117,9 +124,9 @@ class OriginFinder:
         if self._logical_id not in self.operation.undeleted or not is_within(item.path, rules.detachable):
             return False
         is_removed = item.live is ABSENT or is_deeply_empty(item.live)
-        return is_removed and not self._is_open(item) and not self._is_critical(item)
+        return is_removed and not self._has_open_finding(item) and not self._is_critical(item)
 
-    def _is_open(self, item: Difference) -> bool:
+    def _has_open_finding(self, item: Difference) -> bool:
         return overlaps(item.path, self.open_paths) or bool(item.evidence and item.evidence.previous_key)
 
     def _is_critical(self, item: Difference) -> bool:
@@ -131,10 +138,12 @@ class OriginFinder:
             return True
         if get_property(self.result.record.resource_type, item.path[:1]).is_resource_tags:
             return False  # The update may have changed the stack's tags, which no event shows.
-        return self._has_all_versions() and all(_reports(rescan, item.path) for rescan in self._version_scans)
+        return self._has_all_versions() and all(
+            _has_difference(rescan, item.path) for rescan in self._version_scans
+        )
 
     @cached_property
-    def _correct_paths(self) -> tuple[Path, ...]:
+    def _previously_correct_paths(self) -> tuple[Path, ...]:
         """The differences whose live value the last scan before the operation found correct."""
         return mark_outdated_values(self.result, self.snapshot, self.scanner.state).resource.outdated_paths
 
@@ -144,7 +153,7 @@ class OriginFinder:
             return False
         record = self.scanner.state.records[self._logical_id]
         before = self.snapshot.deployment.declarations
-        now = self._declarations
+        now = self._template_digests
         if self._logical_id in self.operation.reached:
             # A changed declaration shows that the template is the one which the update applied.
             return record.is_deployed.is_yes and now != before
@@ -167,14 +176,14 @@ class OriginFinder:
             context=replace(self.scanner.context, siblings=version.records),
         )
         rescan = scanner.scan_resource(version.records[self._logical_id])
-        if _reports(self.result, (CODE_HASH,)):
+        if _has_difference(self.result, (CODE_HASH,)):
             checks = {self._logical_id: self.result.code_check}
             (rescan,) = verify_code(scanner, [rescan], checks)
         return rescan
 
     def _matches_version(self, item: Difference, rescan: ResourceScanResult) -> bool:
         """Return whether a recorded version was compared at a path, and has the live value."""
-        if rescan.live is None or _reports(rescan, item.path):
+        if rescan.live is None or _has_difference(rescan, item.path):
             return False
         if item.path == (CODE_HASH,):
             return bool(rescan.code_check and rescan.code_check.expected_hash)
@@ -192,5 +201,5 @@ class OriginFinder:
         return not (is_omitted and self._has_changed_since_snapshot(item))
 
 
-def _reports(result: ResourceScanResult, path: Path) -> bool:
+def _has_difference(result: ResourceScanResult, path: Path) -> bool:
     return overlaps(path, [item.path for item in result.differences if not item.suppression])
