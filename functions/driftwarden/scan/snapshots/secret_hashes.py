@@ -72,7 +72,7 @@ class SecretHashes:
 
     def _load_relatives(self) -> None:
         state = self._scanner.state
-        # `sources` records what the redactor has loaded, so that each tree of stacks is read only once.
+        # Relatives share the redactor, so each tree of stacks is read only once.
         source = ("hashes", state.ref.root)
         if source in self._redactor.searched_sources:
             return
@@ -109,22 +109,30 @@ class SecretHashes:
         get_key: Callable[[], bytes | None],
     ) -> tuple[str, ...]:
         """Return the hashes to store. Beyond the limit, those that were live longest ago are dropped."""
+        current = self._hash_current_secrets(results, get_key)
+        entries = tuple(stored)
+        # Keep the order if nothing is new, so that the snapshot need not be written.
+        if not set(current) <= set(stored):
+            entries = tuple(dict.fromkeys((*current, *stored)))
+        return entries[:MAX_SECRET_HASHES]
+
+    def _hash_current_secrets(
+        self, results: Sequence[ResourceScanResult], get_key: Callable[[], bytes | None]
+    ) -> list[str]:
+        """Hash the secrets of this scan. `get_key` can call KMS, so it runs only if there is a secret."""
         parts: set[str] = set()
         for result in results:
             for value in result.secret_values:
                 parts.update(split_secret(value, ""))
         # Hash only the parts that the redactor masks completely.
         secrets = [part for part in parts - {MASK} if self._redactor.redact(part) == MASKED_VALUE]
+        if not secrets:
+            return []
 
-        entries = tuple(stored)
-        if secrets:
-            key = get_key()
-            if key:
-                current = sorted(hash_secret(key, secret) for secret in secrets)
-                # Keep the order if nothing is new, so that the snapshot need not be written.
-                if not set(current) <= set(stored):
-                    entries = tuple(dict.fromkeys((*current, *stored)))
-        return entries[:MAX_SECRET_HASHES]
+        key = get_key()
+        if not key:
+            return []
+        return sorted(hash_secret(key, secret) for secret in secrets)
 
 
 def _iter_possible_secrets(result: ResourceScanResult, secret_lengths: set[int]) -> Iterator[str]:
