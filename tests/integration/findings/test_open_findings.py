@@ -22,6 +22,7 @@ from tests.support.memory.watched_stack import (
     LATEST,
     LOCATIONS,
     SNAPSHOT,
+    STATE,
     WatchedCloudFormationStack,
     WatchedStack,
 )
@@ -247,6 +248,39 @@ def test_another_resource_with_the_same_masked_id_does_not_resolve_a_finding(sta
 
     assert list_ends(stack.scan()) == ["removed"]
     assert "may still exist" in stack.messages[0]["email"]
+
+
+@pytest.mark.parametrize("stack", [WatchedStack], indirect=True)
+def test_finding_follows_its_masked_resource_when_another_takes_the_logical_id(stack: WatchedStack) -> None:
+    deploy_secret_queue_name(stack, "Zk4-Basalt-57-hunter3")
+    stack.scan()
+    other_id = stack.physical_ids["Queue"]
+    stack.physical_ids["Function"] = "worker-2"  # Otherwise its new secret counts as an edit.
+    deploy_secret_queue_name(stack, "Xq7-Quartz-91-hunter2")
+    before = alert_edit(stack, "Queue")
+
+    stack.logical_ids["Queue"] = "Imported"
+    stack.hide("Queue")
+    state = json.loads(stack.objects[STATE])
+    state["resources"]["Queue"] = state["resources"]["Imported"] | {"physicalId": other_id}
+    stack.objects[STATE] = json.dumps(state).encode()
+
+    assert not list_ends(stack.scan())
+    assert_still_open(stack, before)
+    assert [finding.logical_id for finding in list_open(stack)] == ["Imported"]
+
+
+@pytest.mark.parametrize("stack", [WatchedStack], indirect=True)
+def test_finding_with_a_masked_id_stays_open_when_only_the_identity_changes(stack: WatchedStack) -> None:
+    """Declaring a create-only property changes the resource's identity, although nothing was replaced."""
+    deploy_secret_queue_name(stack, "Xq7-Quartz-91-hunter2")
+    before = alert_edit(stack, "Queue")
+
+    stack.overrides["Queue"]["FifoQueue"] = False
+    stack.hide("Queue")
+
+    assert not list_ends(stack.scan())
+    assert_still_open(stack, before)
 
 
 def test_edit_that_an_event_found_keeps_its_expected_value_across_a_deploy(stack: WatchedStack) -> None:

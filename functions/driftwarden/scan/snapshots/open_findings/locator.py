@@ -31,10 +31,19 @@ class ResourceLocator:
         own = self._records.get(finding.logical_id)
         stored = finding.evidence.expectation or Expectation()
         digest = stored.resource
-        # An id can be a secret in one scan and not in the next, so try both forms. A finding without a digest
-        # stays with its logical id.
-        if own and digest in ("", self._digest_masked_id(own), digest_value(own.physical_id)):
+        # A finding without a digest stays with its logical id.
+        if own and digest in ("", digest_value(own.physical_id)):
             return own.logical_id
+
+        # An id can be a secret in one scan and not in the next, so try both forms.
+        if own and digest == self._digest_masked_id(own):
+            # Keep the logical id unless the resource is found elsewhere. Another identity alone does not
+            # prove a replacement: it also changes when the resource is imported into a recreated stack.
+            same_identity = self._match_masked_id(stored)
+            if len(same_identity) == 1:
+                return same_identity[0].logical_id
+            return own.logical_id
+
         matches = self._by_physical_id.get((finding.type, digest)) or self._match_masked_id(stored)
         if len(matches) != 1:
             return None
