@@ -69,3 +69,7 @@ def test_default_handler_actions_are_those_of_the_schema(name: str) -> None:
     assert list_handler_update_actions(name)
     indirect = list_handler_update_actions(name) | list_dependent_actions(name)
     assert {*HANDLER_ACTIONS[name]} <= indirect - {"iam:PassRole"}
+
+
+def test_revert_of_a_cache_topic_needs_no_log_permissions() -> None:
+    assert not list_dependent_actions("AWS::ElastiCache::CacheCluster", ["NotificationTopicArn"])

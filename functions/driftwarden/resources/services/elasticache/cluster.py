@@ -11,9 +11,6 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
-from driftwarden.resources.spec.iam_actions import (
-    LOG_DELIVERY,
-)
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
@@ -137,7 +134,6 @@ CACHE_CLUSTER = ResourceType(
         "NotificationTopicArn": Prop(
             _get_active_topic,
             response_path="NotificationConfiguration",
-            dependent_actions=LOG_DELIVERY,
             write=_MODIFY,
             serialize=as_is,
             unset="",
