@@ -247,17 +247,20 @@ class _YamlBuilder:
 
     def _build_map(self, depth: int) -> dict[str, Any]:
         fields = {}
+        key_events = {}
         for key in self._iter_members():
             if not hasattr(key, "value"):
                 raise _build_error(key, "a key that is not text")
-            fields[_get_text(key)] = self.build(next(self._events), depth + 1)
+            name = _get_text(key)
+            key_events[name] = key
+            fields[name] = self.build(next(self._events), depth + 1)
 
         merged = fields.pop("<<", [])
         if not isinstance(merged, list):
             merged = [merged]
         for source in merged:
             if not isinstance(source, Mapping):
-                raise _build_error(key, "a merge of a value that is not a map")
+                raise _build_error(key_events["<<"], "a merge of a value that is not a map")
             self._merged_keys += 1 + len(source) + len(fields)
             if self._merged_keys > _MAX_NODES:
                 raise TemplateError(_TOO_LARGE)

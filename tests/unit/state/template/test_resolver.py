@@ -343,3 +343,8 @@ def test_invalid_arguments_cause_no_internal_error(value: Any, condition: Any) -
 )
 def test_explicit_key_and_damaged_byte_order_mark_are_parsed(body: str) -> None:
     assert parse_template(body).resources == {"It": {"Type": "A"}}
+
+
+def test_invalid_merge_is_reported_at_its_own_line() -> None:
+    with pytest.raises(TemplateError, match="not a map at line 2"):
+        parse_template("Resources:\n  <<: text\n  Queue: {Type: AWS::SQS::Queue}\n")
