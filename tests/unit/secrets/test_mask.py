@@ -83,3 +83,7 @@ def test_only_elements_without_a_secret_are_safe() -> None:
     assert build_list_mask([("plain", None)]) is None
     mask = build_list_mask([("secret", FULL_MASK), ("plain", None)])
     assert apply_mask(["secret", "plain"], mask) == ["***", "plain"]
+
+
+def test_index_into_a_recorded_map_is_masked() -> None:
+    assert get_mask_at(VALUE, (0,)) == FULL_MASK

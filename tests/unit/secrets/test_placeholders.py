@@ -186,3 +186,9 @@ def encode_repeatedly(encode: Callable[[str], str], text: str, times: int) -> st
 )
 def test_new_placeholder(desired: Any, live: Any, is_refused: bool) -> None:
     assert bool(find_new_placeholder(desired, live)) is is_refused
+
+
+def test_mask_that_the_live_element_of_the_same_name_has_is_not_new() -> None:
+    desired = [{"Name": "banner", "Value": "***", "Size": 1}]
+    live = ["text", {"Name": "other"}, {"Name": "banner", "Value": "***", "Size": 2}]
+    assert find_new_placeholder(desired, live) is None
