@@ -27,39 +27,48 @@ def flag_missed_scans(
 
     A stack that was left over counts as missed once it has waited for several runs.
     """
-    stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
     now = format_timestamp(datetime.now(UTC))
-    expected = set()
-    if stored:
-        body, _ = stored
-        expected = _parse_expected_stacks(body, now)
-
     started = format_timestamp(parse_timestamp(event.started))
-    limit = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
-    flagged = []
+    max_wait = _MAX_WAITING_RUNS * timedelta(minutes=event.interval_minutes)
+    expected = _load_expected_stacks(event, bucket, now)
+
+    checked_rows = []
     waiting = set()
     for row in rows:
         member = members[row.stack_id]
-        problem = ""
-        if row.updated_at < started and (member.is_unlisted or build_stack_path(row.stack_id) in expected):
+        # `updated_at` is the end of the last scan, full or partial.
+        was_scanned_in_run = row.updated_at >= started
+        is_still_due = row.updated_at < member.due_since
+        # The run also missed a stack whose account, bucket or region it could not list.
+        was_expected = member.is_unlisted or build_stack_path(row.stack_id) in expected
+
+        if was_expected and not was_scanned_in_run:
             problem = f"The last run did not scan this stack; the result is from {row.scanned_at}."
-        elif row.updated_at < member.due_since and has_elapsed(member.due_since, now, limit):
-            advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
-            cause = f"No run has had time for this stack since {member.due_since}"
-            problem = f"{join_advice(cause, advice)}."
-        elif row.updated_at < member.due_since:
-            waiting.add(row.stack_id)
-
-        if problem:
-            flagged.append(mark_not_scanned(row, problem))
+            checked_rows.append(mark_not_scanned(row, problem))
+        elif is_still_due and has_elapsed(member.due_since, now, max_wait):
+            checked_rows.append(mark_not_scanned(row, _describe_long_wait(member)))
         else:
-            flagged.append(row)
-    return flagged, waiting
+            checked_rows.append(row)
+            if is_still_due:
+                waiting.add(row.stack_id)
+    return checked_rows, waiting
 
 
-def _parse_expected_stacks(body: bytes, now: str) -> set[str]:
+def _load_expected_stacks(event: FleetEvent, bucket: ReportBucket, now: str) -> set[str]:
     """Return the stacks that the run requested. After its deadline, any may have been left to the next."""
+    stored = bucket.get(build_run_key(event.name, event.run, "requested.json"))
+    if not stored:
+        return set()
+
+    body, _ = stored
     run = json.loads(body)
-    if now > run.get("deadline", ""):
+    deadline = run.get("deadline")
+    if not deadline or now > deadline:
         return set()
     return set(run["stacks"])
+
+
+def _describe_long_wait(member: FleetMember) -> str:
+    cause = f"No run has had time for this stack since {member.due_since}"
+    advice = get_installation().advise("raise max_concurrency", "exclude stacks or regions")
+    return f"{join_advice(cause, advice)}."

@@ -34,6 +34,7 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
 
     for reported in document.findings:
         key = document.get_key(reported)
+        # What this scan reported replaces an entry that was kept above.
         findings.pop(key, None)
         old = suppressed_before.get(key)
         # An exception is a person's acceptance or ignore rule.
@@ -42,9 +43,11 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
             if key in open_or_suppressed:
                 finding = _continue_suppressed(open_or_suppressed[key], finding)
             if old:
+                # It was suppressed before, so its state has not changed in this scan.
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding
         elif old and stays_ignored(old, convert_finding(reported, document), evidence):
+            # The rules could not be loaded, so the last valid ones still decide.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)
 

@@ -80,6 +80,7 @@ def _truncate_at_list(path: Path) -> Path:
 
 
 def _insert_outputs(record: ResourceState, outputs: CurrentOutputs, paths: set[Path]) -> ResourceState:
+    """Return the record with the outputs' values in place of the unknown values within `paths`."""
     for path in paths:
         inserted = [known for known in outputs.paths if is_within(known, [path])]
         record = replace(
@@ -93,7 +94,7 @@ def _insert_outputs(record: ResourceState, outputs: CurrentOutputs, paths: set[P
 def _was_read(record: ResourceState, outputs: CurrentOutputs, path: Path, live: Properties) -> bool:
     """Return whether the read shows the value. A write-only one never differs, but a revert would send it."""
     if path[0] in outputs.locators and not is_editable(record.resource_type, path):
-        return True  # The request had it.
+        return True  # The read found the resource by this value, which cannot have changed since.
     declared = get_nested_value(outputs.resolved, path)
     return _list_scalars(declared) <= _list_scalars(get_nested_value(live, _truncate_at_list(path)))
 
@@ -107,9 +108,12 @@ def _has_unique_id(record: ResourceState, outputs: CurrentOutputs) -> bool:
 
     A declared name is not unique. For example, the API that an output names now can have a stage `prod` too.
     """
-    parts = re.split(r"[|/:]", record.source_id)
+    cloudformation_id = record.source_id
+    parts = re.split(r"[|/:]", cloudformation_id)
     parents = iter_strings([record.properties.get(name) for name in outputs.locators])
-    if all(parent in (record.source_id, *parts) for parent in parents):
+    if all(parent in (cloudformation_id, *parts) for parent in parents):
         return True
     name = parts[-1]
-    return name in record.physical_id and name not in record.properties.values()
+    was_used_by_read = name in record.physical_id
+    is_generated = name not in record.properties.values()
+    return was_used_by_read and is_generated

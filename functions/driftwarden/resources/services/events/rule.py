@@ -61,6 +61,7 @@ def _get_rule_arn(context: ResourceRead) -> Any:
 
 
 def _build_rule_arn(context: ResourceRead) -> Any:
+    """Return the ARN for the batch read of tags, without a response to take it from."""
     if context.id.startswith("arn:"):
         return context.id
     return context.fill(build_arn_template("events", "rule/{id}"))
@@ -151,11 +152,13 @@ def _translate_rule_id(rule: DeployedResource) -> str:
     if rule.id.startswith("arn:") and "|" not in rule.id:
         return rule.id
     bus, _, name = rule.id.rpartition("|")
-    bus = (bus or rule.fill("{props.EventBusName=}")).rpartition(":event-bus/")[2]
+    if not bus:
+        bus = rule.fill("{props.EventBusName=}")  # Empty if the template omits it.
+    _, _, bus_name = bus.rpartition(":event-bus/")
     prefix = rule.fill(build_arn_template("events", "rule/"))
-    if bus in ("", _DEFAULT_BUS):
+    if bus_name in ("", _DEFAULT_BUS):
         return prefix + name
-    return f"{prefix}{bus}/{name}"
+    return f"{prefix}{bus_name}/{name}"
 
 
 RULE = ResourceType(
