@@ -381,6 +381,16 @@ CASES = {
         CLUSTER("us-east-1", "b"),
         CLUSTER(REGION, "b"),
     ),
+    "first writer of an empty global cluster": Case(
+        "RDS::GlobalCluster", "SourceDBClusterIdentifier", "", CLUSTER(REGION, "a"), "not-an-arn"
+    ),
+    "switchover back to the stack's region": Case(
+        "RDS::GlobalCluster",
+        "SourceDBClusterIdentifier",
+        CLUSTER("us-east-1", "b"),
+        CLUSTER(REGION, "a"),
+        CLUSTER("us-east-1", "c"),
+    ),
     "writer that is declared by name": Case(
         "RDS::GlobalCluster", "SourceDBClusterIdentifier", "Orders", CLUSTER(REGION, "orders")
     ),

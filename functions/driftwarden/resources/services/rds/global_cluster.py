@@ -51,7 +51,8 @@ def _is_current_writer(value: ControlledValue) -> bool:
     if source := _CLUSTER_ARN.fullmatch(str(value.expected)):
         return writer["region"] != source["region"]
 
-    # A plain name refers to a cluster in the stack's region.
+    # A plain name refers to a cluster in the stack's region, where the create handler looks it up.
+    # Source: aws-cloudformation-resource-providers-rds, BaseHandlerStd.java of aws-rds-globalcluster.
     is_source = writer["name"].lower() == str(value.expected).lower()
     return is_source or writer["region"] != value.region
 
