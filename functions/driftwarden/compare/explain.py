@@ -110,21 +110,7 @@ def record_removed(path: Path, live: object, remaining: object, rule: str) -> No
 
 def discard_decisions_if_false(predicate: Callable[P, bool]) -> Callable[P, bool]:
     """Decorate a predicate so that the decisions of the rules that it calls count only if it is true."""
-
-    @wraps(predicate)
-    def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
-        decisions = _decisions.get()
-        if decisions is None:
-            return predicate(*args, **kwargs)
-
-        inner: list[Decision] = []
-        with record_decisions(inner):
-            matched = predicate(*args, **kwargs)
-        if matched:
-            decisions.extend(inner)
-        return matched
-
-    return wrapper
+    return _record_if_true(predicate, lambda inner, _args: inner)
 
 
 def trace_rule(
@@ -143,23 +129,34 @@ def trace_rule(
     def decorate(predicate: Callable[P, bool]) -> Callable[P, bool]:
         origin = f"{predicate.__module__.removeprefix('driftwarden.').replace('.', '/')}.py"
 
-        @wraps(predicate)
-        def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
-            decisions = _decisions.get()
-            if decisions is None:
-                return predicate(*args, **kwargs)
+        def add_own_decision(inner: list[Decision], args: Sequence[Any]) -> list[Decision]:
+            outer = Decision(_find_property(args).path, verdict, rule, origin, covers_nested)
+            return _combine_decisions(outer, inner, args)
 
-            inner: list[Decision] = []
-            with record_decisions(inner):
-                matched = predicate(*args, **kwargs)
-            if matched:
-                outer = Decision(_find_property(args).path, verdict, rule, origin, covers_nested)
-                decisions.extend(_combine_decisions(outer, inner, args))
-            return matched
-
-        return wrapper
+        return _record_if_true(predicate, add_own_decision)
 
     return decorate
+
+
+def _record_if_true(
+    predicate: Callable[P, bool], build_decisions: Callable[[list[Decision], Sequence[Any]], list[Decision]]
+) -> Callable[P, bool]:
+    """Wrap a predicate. On a match, record what `build_decisions` makes of its decisions and arguments."""
+
+    @wraps(predicate)
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> bool:
+        decisions = _decisions.get()
+        if decisions is None:
+            return predicate(*args, **kwargs)
+
+        inner: list[Decision] = []
+        with record_decisions(inner):
+            matched = predicate(*args, **kwargs)
+        if matched:
+            decisions.extend(build_decisions(inner, args))
+        return matched
+
+    return wrapper
 
 
 def _combine_decisions(outer: Decision, inner: list[Decision], args: Sequence[Any]) -> list[Decision]:

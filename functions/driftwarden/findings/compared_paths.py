@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.compare.coverage import is_editable
+from driftwarden.compare.rules import to_wildcard_path
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import overlaps
@@ -85,13 +86,7 @@ def encode_coverage(record: ResourceState, gaps: Mapping[Path, str]) -> str:
 
 def _digest(path: Path) -> str:
     """Return six hexadecimal digits for a path, in which all list indexes count as the same."""
-    steps = []
-    for step in path:
-        if isinstance(step, str):
-            steps.append(step)
-        else:
-            steps.append("*")
-    text = ".".join(steps)
+    text = ".".join(to_wildcard_path(path))
     return f"{zlib.crc32(text.encode(errors='replace')) >> 8:06x}"
 
 

@@ -24,6 +24,7 @@ from driftwarden.core.model import (
     StackState,
 )
 from driftwarden.core.property_paths import is_within, prune
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.secrets.aliases import (
     get_aliases,
     get_substitution_targets,
@@ -110,8 +111,9 @@ def resolve_baseline(
         )
 
     return ResolvedBaseline(
-        values=_to_properties(resolved.value),
-        template_values=unwrap_secrets(_to_properties(prune(template.value, _is_known))),
+        # A map is UNKNOWN as a whole if one of its keys is, and then gives no properties.
+        values=mapping_or_empty(resolved.value),
+        template_values=unwrap_secrets(mapping_or_empty(prune(template.value, _is_known))),
         cause=_select_cause(unresolved.problems),
         reason="; ".join(truncate_list([item.reason for item in unresolved.problems], _MAX_REASONS)),
         gaps=tuple(unresolved.gaps.values()),
@@ -125,13 +127,6 @@ def resolve_baseline(
         unwritable=property_resolver.unwritable,
         redactor=redactor,
     )
-
-
-def _to_properties(resolved: Any) -> Properties:
-    """Return no properties for a map that is UNKNOWN as a whole, because one of its keys is."""
-    if isinstance(resolved, Mapping):
-        return resolved
-    return {}
 
 
 def _extend_mask_to_aliases(record: ResourceState, mask: SecretMask | None) -> SecretMask | None:

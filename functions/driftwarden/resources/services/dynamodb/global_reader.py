@@ -55,7 +55,7 @@ def read_global_table(context: ResourceRead) -> Mapping[str, Any]:
 
     properties |= {
         "LocalSecondaryIndexes": non_empty()(table.get("LocalSecondaryIndexes")),
-        "BillingMode": get_path(table, "BillingModeSummary.BillingMode"),
+        "BillingMode": get_billing_mode(table),
         "TableClass": get_path(table, "TableClassSummary.TableClass"),
         "StreamSpecification": settings.convert_stream(table.get("StreamSpecification", {})),
         "SSESpecification": _convert_encryption(table),
