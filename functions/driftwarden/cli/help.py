@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 import click
+
+from driftwarden.core.formatting.wrapping import UNBREAKABLE
 
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--stack-region", "--only"),
@@ -25,12 +28,38 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
 _MAX_SUMMARY_LENGTH: Final = 200
 _MAX_TERM_WIDTH: Final = 24
 _ARGUMENTS_KEY: Final = "driftwarden.arguments"
+_NO_BREAK_SPACE: Final = "\N{NO-BREAK SPACE}"
+_NO_BREAK_HYPHEN: Final = "\N{NON-BREAKING HYPHEN}"
 
 
 def format_current_command(*options: str) -> str:
     """Return the command line of the running `SectionedCommand`, with more options."""
     context = click.get_current_context()
     return f"{context.command_path} {shlex.join((*context.meta[_ARGUMENTS_KEY], *options))}"
+
+
+class _HelpFormatter(click.HelpFormatter):
+    """Keeps commands and options whole. click breaks a line at any space or hyphen."""
+
+    def write_text(self, text: str) -> None:
+        super().write_text(_prevent_breaks(text))
+
+    def write_dl(self, rows: Iterable[tuple[str, str]], col_max: int = 30, col_spacing: int = 2) -> None:
+        super().write_dl([(term, _prevent_breaks(text)) for term, text in rows], col_max, col_spacing)
+
+    def getvalue(self) -> str:
+        return super().getvalue().replace(_NO_BREAK_SPACE, " ").replace(_NO_BREAK_HYPHEN, "-")
+
+
+def _prevent_breaks(text: str) -> str:
+    def replace(match: re.Match[str]) -> str:
+        return re.sub(r"\s", _NO_BREAK_SPACE, match[0]).replace("-", _NO_BREAK_HYPHEN)
+
+    return UNBREAKABLE.sub(replace, text)
+
+
+class _Context(click.Context):
+    formatter_class = _HelpFormatter
 
 
 class DocumentedCommand(click.Command):
@@ -40,6 +69,8 @@ class DocumentedCommand(click.Command):
         examples: The purpose of each example, by its arguments: `{"drift Shop": "Scan the stack Shop"}`.
         exit_statuses: The meaning of each status. Empty if 0 only means success, and 1 an error.
     """
+
+    context_class = _Context
 
     def __init__(
         self, *, examples: Mapping[str, str], exit_statuses: Mapping[int, str] | None = None, **settings: Any

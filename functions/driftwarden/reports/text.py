@@ -173,7 +173,8 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
             yield StyledLine(
                 "        to ignore this gap and every edit of the value, add to the rule file:", "dim"
             )
-            yield from (StyledLine(f"          {line}", "dim") for line in _format_rule(resource, gap))
+            for line in _format_rule(resource, gap):
+                yield StyledLine(f"          {line}", "dim", may_wrap=False)
         if resource.potential_severity is not None:
             yield StyledLine(
                 f"        potential severity of undetected drift: {resource.potential_severity.value}", "dim"

@@ -12,6 +12,7 @@ import pytest
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.streams import escape_unencodable_output
 from driftwarden.core.difference import Difference
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.model import Outcome, StackRef
 from driftwarden.secrets import Redactor
 from tests.support.reports.builders import make_report, make_resource
@@ -47,7 +48,7 @@ class TestLineWrapping:
                 Difference(
                     path=("Policies",),
                     expected=[],
-                    live=[{"PolicyName": "a" * 30, "PolicyDocument": {"Statement": ["x" * 90]}}],
+                    live=[{"PolicyName": "a" * 20, "PolicyDocument": {"Statement": ["x " * 45]}}],
                 ),
                 Difference(path=("Description",), expected="old " * 20, live="new " * 20),
             ),
@@ -73,3 +74,57 @@ class TestLineWrapping:
         raw = _capture_stdout(monkeypatch, "utf-8")
         ConsoleOutput(json=False, redactor=Redactor()).print_reports([self.REPORT])
         assert any(len(line) > 120 for line in raw.getvalue().decode().splitlines())
+
+
+REVERT = "driftwarden drift Shop --revert --only 022bb9bfc733-95bb9161abb3197d21bb9606 --reason 'undo it'"
+LINK = "https://console.aws.amazon.com/cloudtrailv2/home?region=eu-west-1#/events/a80fea37-f852-4225-9616"
+COPIED_TEXTS = [
+    ("To undo it with your own permissions: {}", REVERT),
+    ("        {}", REVERT),
+    ("Nothing was changed. Run `{}`, and then scan again.", REVERT),
+    ("A stray ` is in this value. Run `{}` now.", REVERT),
+    ("the console has it at {} for 90 days", LINK),
+    ("clients see the old stage: {}", "aws apigateway create-deployment --rest-api-id a1 --stage-name prod"),
+    ("Review it, then run: {}", "make deploy CONFIG=infra/watched-stacks.toml ARGS='--profile prod'"),
+    ("In the CDK app, run `{}`, then deploy", "cdkd orphan Shop/Orders/Resource"),
+    ("start the state machine with: {}", '{"findings": ["022bb9bfc733-95bb"], "reason": "undo drift"}'),
+    ("The finding is critical. To keep it, add {}.", "--only 022bb9bfc733-95bb9161abb3197d21bb9606"),
+]
+
+
+def _open_terminal(monkeypatch: pytest.MonkeyPatch, columns: int) -> tuple[ConsoleOutput, io.BytesIO]:
+    raw = _capture_stdout(monkeypatch, "utf-8")
+    monkeypatch.setattr(sys, "stderr", sys.stdout)
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("COLUMNS", str(columns))
+    return ConsoleOutput(json=False, redactor=Redactor()), raw
+
+
+@pytest.mark.parametrize(("sentence", "copied"), COPIED_TEXTS)
+def test_commands_and_links_are_whole_at_any_width(
+    monkeypatch: pytest.MonkeyPatch, sentence: str, copied: str
+) -> None:
+    text = sentence.format(copied)
+    for columns in range(1, len(text) + 10, 3):
+        out, raw = _open_terminal(monkeypatch, columns)
+        out.print_line(text)
+        out.print_lines([StyledLine(f"high  {text}", margin=6)])
+        out.print_error(text)
+        assert raw.getvalue().decode().count(copied) == 3, columns
+
+
+def test_text_around_a_long_command_is_still_wrapped(monkeypatch: pytest.MonkeyPatch) -> None:
+    out, raw = _open_terminal(monkeypatch, 30)
+    out.print_line(f"Nothing was changed in this stack. Run `{REVERT}` again.")
+    assert raw.getvalue().decode().splitlines() == [
+        "Nothing was changed in",
+        "    this stack. Run",
+        f"    `{REVERT}`",
+        "    again.",
+    ]
+
+
+def test_line_of_a_rule_is_not_wrapped(monkeypatch: pytest.MonkeyPatch) -> None:
+    out, raw = _open_terminal(monkeypatch, 20)
+    out.print_lines([StyledLine("reason = 'managed outside the stack'", may_wrap=False)])
+    assert raw.getvalue() == b"reason = 'managed outside the stack'\n"

@@ -16,13 +16,21 @@ from tests.support.cli.commands import COMMANDS
 
 @pytest.mark.parametrize("command_path", sorted(COMMANDS))
 def test_help_fits_80_columns_and_has_examples(command_path: str) -> None:
-    context = click.Context(
+    context = COMMANDS[command_path].context_class(
         COMMANDS[command_path], info_name=f"driftwarden {command_path}".strip(), terminal_width=80
     )
     lines = COMMANDS[command_path].get_help(context).splitlines()
     assert [line for line in lines if len(line) > 80] == []
     examples = [f"    {line}" for line in COMMANDS[command_path].format_examples()]
     assert lines[-len(examples) :] == examples
+
+
+@pytest.mark.parametrize("command_path", sorted(COMMANDS))
+def test_help_breaks_no_command_or_option(command_path: str) -> None:
+    command = COMMANDS[command_path]
+    for width in range(50, 81, 3):  # click uses no other widths.
+        lines = command.get_help(command.context_class(command, terminal_width=width)).splitlines()
+        assert [line for line in lines if line.count("`") % 2 or re.search(r"\w-$", line)] == []
 
 
 @pytest.mark.parametrize("command_path", ["", "revert"])

@@ -78,7 +78,7 @@ def print_change(session: CommandSession, old: bytes, new: bytes) -> None:
     diff = list(unified_diff(before, after, lineterm="", n=2))
     for line in diff[_DIFF_HEADER_LINES:]:
         style = _DIFF_STYLES.get(line[0], "dim")
-        session.out.print_lines([StyledLine(line, style)])
+        session.out.print_lines([StyledLine(line, style, may_wrap=False)])
 
 
 def get_rule_file_body(stored: FetchedObject | None) -> bytes:

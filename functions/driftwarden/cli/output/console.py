@@ -23,6 +23,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.safe_json import dumps, stream_json_array
+from driftwarden.core.formatting.wrapping import wrap_text
 from driftwarden.core.model import StackRef
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.preview import format_preview, has_details
@@ -219,27 +220,25 @@ class ConsoleOutput:
             # Bypass Rich, which is ten times slower for unstyled output.
             console.file.write(f"{text}\n")
             return
-        for part in _wrap_line(console, text, line.margin):
+        parts = [text]
+        if line.may_wrap:
+            parts = _wrap_line(text, console.width, line.margin)
+        for part in parts:
             console.print(Text(part, style=style), soft_wrap=True)
 
 
-def _wrap_line(console: Console, text: str, margin: int) -> list[str]:
+def _wrap_line(text: str, width: int, margin: int) -> list[str]:
     """Wrap a line to the terminal's width. Further lines start at column `margin`, or else are indented."""
-    if cell_len(text) <= console.width:
+    if cell_len(text) <= width:
         return [text]
-    if 0 < margin < console.width // 2:
-        first, *rest = _wrap_words(console, text[margin:], console.width - margin)
+    if 0 < margin < width // 2:
+        first, *rest = wrap_text(text[margin:], width - margin, cell_len)
         return [text[:margin] + first, *(" " * margin + part for part in rest)]
 
     body = text.lstrip(" ")
-    indent = " " * min(len(text) - len(body), console.width // 2)
-    width = max(console.width - len(indent) - _HANGING_INDENT, 1)
-    first, *rest = _wrap_words(console, body, width)
+    indent = " " * min(len(text) - len(body), width // 2)
+    first, *rest = wrap_text(body, width - len(indent) - _HANGING_INDENT, cell_len)
     return [indent + first, *(indent + " " * _HANGING_INDENT + part for part in rest)]
-
-
-def _wrap_words(console: Console, text: str, width: int) -> list[str]:
-    return [part.plain.rstrip() for part in Text(text).wrap(console, width)]
 
 
 def _create_console(stream: IO[str]) -> Console:

@@ -24,11 +24,13 @@ class StyledLine:
     """A line of terminal output and the name of its style.
 
     If the line wraps, it continues at the column `margin`. With 0, it gets a hanging indent instead.
+    Commands and links are never broken. Clear `may_wrap` for other text that is copied, such as a TOML rule.
     """
 
     text: str
     style: Style = ""
     margin: int = 0
+    may_wrap: bool = True
 
 
 def format_change_lines(path: str, before: Any, after: Any, width: int = 0) -> Iterator[StyledLine]:

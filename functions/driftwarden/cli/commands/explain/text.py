@@ -53,9 +53,9 @@ def format_explanation(
 
     steps = iter_next_steps(details, commands, findings)
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps))
-    yield from _format_section(
-        "IGNORE RULES", _format_rules(report.ref.name, [f for f in findings if f.path])
-    )
+    rules = _format_rules(report.ref.name, [f for f in findings if f.path])
+    for line in _format_section("IGNORE RULES", rules):
+        yield replace(line, may_wrap=False)
 
 
 def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:

@@ -48,6 +48,7 @@ def print_keep_report(
         out.write_document([f"{diff}\n".encode()], None)
     for item in report.results:
         out.print_lines(_format_result(item, source_lines))
+    out.print_lines(_format_parameters(report.parameters))
     for line in _summarize(report, is_written=is_written):
         out.print_line(line)
 
@@ -88,7 +89,7 @@ def _format_result(item: KeepResult, source_lines: Mapping[str, str]) -> Iterato
         advice = item.advice
         if item.value is not ABSENT:
             advice += f": {json.dumps(item.value, ensure_ascii=False)}"
-        yield StyledLine(f"    to keep it, {advice}")
+        yield StyledLine(f"    to keep it, {advice}", may_wrap=item.value is ABSENT)
 
 
 def _find_source_line(item: KeepResult, source_lines: Mapping[str, str]) -> str | None:
@@ -96,13 +97,18 @@ def _find_source_line(item: KeepResult, source_lines: Mapping[str, str]) -> str 
     return source_lines.get(item.construct_path) or source_lines.get(parent_path)
 
 
+def _format_parameters(parameters: Mapping[str, str]) -> Iterator[StyledLine]:
+    if parameters:
+        yield StyledLine(
+            "Pass these parameters when you deploy. A new Default does not change an existing stack."
+        )
+    for name, value in parameters.items():
+        yield StyledLine("  " + shlex.quote(f"{name}={value}"), may_wrap=False)
+
+
 def _summarize(report: KeepReport, *, is_written: bool) -> Iterator[str]:
     if not report.results:
         yield "There is no finding to keep."
-    if report.parameters:
-        yield "Pass these parameters when you deploy. A new Default does not change an existing stack."
-        for name, value in report.parameters.items():
-            yield "  " + shlex.quote(f"{name}={value}")
     yield from report.notes
     if report.not_compared:
         names = join_names(list(report.not_compared), _MAX_NAMES)
