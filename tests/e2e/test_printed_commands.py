@@ -91,7 +91,7 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     alert = receive_alert(gate, "Network", "drift")
     assert [command[0] for command in extract_commands(alert)] == ["revert", "accept", "ignore", "explain"]
 
-    run(gate, run(gate, alert, "explain"), "--revert", "--yes")
+    run(gate, run(gate, alert, "explain", "--verbose"), "--revert", "--yes")
     assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
     iam.attach_role_policy(RoleName="app", PolicyArn=ADMINISTRATOR)
     run(gate, alert, "accept", "--yes")
@@ -127,7 +127,7 @@ def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver
     gate.deployment.scan("Archive")
     alert = receive_alert(gate, "Archive", "drift")
     assert [command[0] for command in extract_commands(alert)] == ["accept", "ignore", "explain"]
-    explanation = run(gate, alert, "explain")
+    explanation = run(gate, alert, "explain", "--verbose")
     assert all(text in explanation for text in ("changed since the snapshot", "CodeSha256: new since"))
     run(gate, alert, "accept", "--yes")
     run(gate, failed, "scan")
@@ -144,7 +144,7 @@ def test_revert_is_requested_rejected_approved_and_repeated(gate: GateDriver) ->
     alert = receive_alert(gate, "Ledger", "drift")
 
     timeout, tag = re.findall(r"\(([0-9a-f-]{37})\)", alert)
-    explanation = run(gate, alert, "explain")
+    explanation = run(gate, alert, "explain", "--verbose")
     (label,) = re.findall(r"VisibilityTimeout.*state machine with", explanation)
     assert timeout in str(find_input(explanation, label))
     pending, email = request(gate, explanation, label)

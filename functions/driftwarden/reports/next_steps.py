@@ -23,10 +23,14 @@ REPAIR_ADVICE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class NextStep:
-    """An instruction without final punctuation, and the command or input that carries it out, if any."""
+    """An instruction without final punctuation, and the command or input that carries it out, if any.
+
+    A short list omits the steps with `is_secondary`, such as a second way to revert.
+    """
 
     text: str
     command: str = ""
+    is_secondary: bool = False
 
     def __str__(self) -> str:
         if self.command:

@@ -149,6 +149,7 @@ class StackCommands:
             yield NextStep(
                 f"To request the revert of {name} without the CLI, start the `revert` state machine with",
                 json.dumps({"findings": [first.id], "reason": _REVERT_REASON}),
+                is_secondary=True,
             )
         if len(with_commands) > MAX_ADVISED_FINDINGS:
             yield NextStep(
@@ -169,7 +170,7 @@ class StackCommands:
             yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
         if finding.revertible:
             text = f"To undo {name} with your own permissions (shows a plan and asks first)"
-            yield NextStep(text, self._format_revert(finding))
+            yield NextStep(text, self._format_revert(finding), is_secondary=bool(self.gate))
         else:
             yield NextStep(
                 f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "

@@ -81,7 +81,7 @@ def _format_findings(report: StackReport, findings: Iterable[Finding], width: in
             yield StyledLine(f"  {level.value.upper()}", SEVERITY_STYLES[level])
         yield from _format_heading(resources[logical_id])
         for finding in group:
-            yield from _format_finding(finding, width)
+            yield from format_finding(finding, width)
     yield from (StyledLine(f"  + {text}; --format jsonl lists all", "warn") for text in summaries)
 
 
@@ -97,7 +97,8 @@ def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
             yield StyledLine(f"      {label}: {escape_controls(value)}", "dim")
 
 
-def _format_finding(finding: Finding, width: int) -> Iterator[StyledLine]:
+def format_finding(finding: Finding, width: int = 0) -> Iterator[StyledLine]:
+    """Yield a finding's values, and then its severity, its kind and its id, if it has one."""
     if finding.path:
         yield from format_change_lines(format_path(finding.path), finding.expected, finding.live, width)
     severity = finding.severity

@@ -14,6 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id, find_stack
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.fleet.listing import is_valid_ref
 from driftwarden.reports.formats import FORMATS
+from tests.support.cli.printed_commands import extract_commands
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import REFERENCE, ShopStack, drift, edit, get_changes, queue, run, shop
 
@@ -50,10 +51,35 @@ def test_id_alone_selects_one_finding_of_one_stack(
 def test_explain_and_history_accept_an_id(queue: ShopStack) -> None:
     edit(queue, VisibilityTimeout=5, DelaySeconds=9)
     queue.scan()
-    by_id, by_name = run("explain", TIMEOUT).out, run("explain", "Shop", "Orders").out
+    by_id, by_name = (
+        run("explain", TIMEOUT, "--verbose").out,
+        run("explain", "Shop", "Orders", "--verbose").out,
+    )
     assert by_id.partition("NEXT STEP")[0] == by_name.partition("NEXT STEP")[0]
     assert "Orders:VisibilityTimeout" in by_id.partition("NEXT STEP\n")[2].splitlines()[0]
     assert [entry["findingId"] for entry in run("history", TIMEOUT, "--json").reports["events"]] == [TIMEOUT]
+
+
+def test_explain_shows_one_finding_on_one_screen(queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5, DelaySeconds=9)
+    queue.scan()
+    text = run("explain", TIMEOUT).out
+    assert "VisibilityTimeout: 30 -> 5" in text
+    assert "DelaySeconds" not in text
+    assert [command[0] for command in extract_commands(text)] == ["drift", "accept", "ignore", "keep"]
+    assert "--verbose adds 1 other finding of this resource" in text
+    assert len(text.splitlines()) <= 15
+
+
+def test_ended_finding_does_not_make_a_drifted_resource_look_clean(queue: ShopStack) -> None:
+    edit(queue, VisibilityTimeout=5, DelaySeconds=9)
+    queue.scan()
+    edit(queue, VisibilityTimeout=30)
+    text = run("explain", TIMEOUT).out
+    assert "this scan has no difference with the id" in text
+    assert "1 other finding" in text
+    assert "no drift" not in text
+    assert "No action" not in text
 
 
 @pytest.mark.parametrize(

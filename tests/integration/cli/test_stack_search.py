@@ -301,7 +301,7 @@ class TestExplainStoredFinding:
         self, account: Account, finding: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(Clients, "account_id", "999999999999")
-        result = account.run("explain", finding, "--reports-bucket", "reports")
+        result = account.run("explain", finding, "--verbose", "--reports-bucket", "reports")
         assert (result.status, "not live values" in result.err, "--role-arn" in result.err) == (0, True, True)
         for text in (
             "account 123456789012",

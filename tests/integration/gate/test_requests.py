@@ -266,7 +266,9 @@ class TestCommands:
         gate.drift("Orders")
         gate.harness.invoke({"stack": "Shop", "region": "us-east-1"})
         alert = format_email(json.loads(gate.harness.alerts()[0]["Message"]))
-        explained = invoke("explain", get_id("Orders"), "--state-bucket=state", "--reports-bucket=reports")
+        explained = invoke(
+            "explain", get_id("Orders"), "--verbose", "--state-bucket=state", "--reports-bucket=reports"
+        )
         assert find_command(explained.out, "request") == find_command(alert, "request")
         assert "is awaiting approval" in invoke(*find_command(alert, "request")).out
         again = gate.plan(**find_input(explained.out, "state machine with"))

@@ -53,7 +53,8 @@ def explain(options: ExplainOptions) -> int:
     """Show a finding's values, who made the edit, and how to respond.
 
     Name a finding's id, a stack and a logical id, or a CDK construct path. An id is enough for any account
-    and region that the deployment watches. --verbose adds why each value is or is not a finding.
+    and region that the deployment watches, and shows only that finding. --verbose shows the whole resource,
+    and why each value is or is not a finding.
 
     If you name only a stack, it shows whether the stack is watched, its last scan, and why each finding did
     or did not alert.

@@ -20,9 +20,9 @@ def iter_next_steps(
     yield from commands.iter_remediation_steps(findings)
     yield from _offer_keep(details, commands, findings)
     if findings:
-        yield NextStep("Deploying the same template does not undo a change")
+        yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
     if findings and details.scanner:
-        yield NextStep("To confirm the result now", commands.format_stack_command("scan"))
+        yield NextStep("To confirm the result now", commands.format_stack_command("scan"), is_secondary=True)
     for resource in details.report.resources:
         if resource.cause is not None:
             reason = resource.reason.rstrip(".") or "scan again"

@@ -11,16 +11,16 @@ from driftwarden.cli.commands.explain.details import ResourceDetails
 from driftwarden.cli.commands.explain.next_steps import iter_next_steps
 from driftwarden.compare.explain import Verdict
 from driftwarden.core.finding_ids import is_finding_id
-from driftwarden.core.findings import Finding, ResourceResult
+from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
-from driftwarden.reports.display import format_resource, sort_findings
+from driftwarden.reports.display import format_resource, sort_findings, sort_suppressed
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.stack_commands import StackCommands
-from driftwarden.reports.text import format_report
+from driftwarden.reports.text import format_finding, format_report
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
@@ -33,17 +33,55 @@ _NO_EVENT: Final = (
 def format_explanation(
     details: ResourceDetails, commands: StackCommands, *, verbose: bool
 ) -> Iterator[StyledLine]:
-    """Yield the lines of `explain`. With `verbose`, they include the decision about each value."""
+    """Yield the lines of `explain`.
+
+    A finding's id gets one screen about that finding. With `verbose`, it gets the whole resource, and the
+    decision about each value.
+    """
+    if is_finding_id(details.finding_id) and not verbose:
+        return _format_one_finding(details, commands)
+    return _format_whole_resource(details, commands, verbose=verbose)
+
+
+def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iterator[StyledLine]:
+    details = whole.select_finding()
+    report = details.report
+    findings = sort_findings(report.findings)
+    yield from _format_heading(details, ("console",))
+    for finding in findings:
+        yield from format_finding(replace(finding, id=""))
+    suppressed = tuple(sort_suppressed(report.findings))
+    yield from _format_scan(replace(report, findings=suppressed), verbose=False)
+    yield from _format_missing_finding(details)
+    yield from _format_section("WHO", _format_authors(details))
+    if findings:
+        for item in details.tracked:
+            yield StyledLine(f"    first seen {item.timeline.first_seen}", "dim")
+    else:
+        yield from _format_history(details)
+
+    steps = iter_next_steps(details, commands, findings)
+    yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
+    more = "the history, the report's link and ignore rules"
+    if others := len(sort_findings(whole.report.findings)) - len(findings):
+        more = f"{format_count(others, 'other finding')} of this resource, and more details"
+    yield StyledLine(f"  --verbose adds {more}.", "dim")
+
+
+def _format_whole_resource(
+    details: ResourceDetails, commands: StackCommands, *, verbose: bool
+) -> Iterator[StyledLine]:
     report = details.report
     # The finding that was asked for comes first.
     findings = sorted(sort_findings(report.findings), key=lambda item: item.id != details.finding_id)
-    yield from _format_drift(details)
+    yield from _format_heading(details, ("construct", "physical id", "console", "report"))
+    lines = _format_scan(report, verbose=True)
+    yield from lines
+    if not lines:
+        yield StyledLine("  no drift: all comparable properties have their expected values", "good")
+    yield from _format_missing_finding(details)
     yield from _format_section("WHO", _format_authors(details))
-    if details.history is not None:
-        lines = [
-            f"{f.path or '(the resource)'}: {_format_status(f, details.history)}" for f in details.tracked
-        ]
-        yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
+    yield from _format_history(details)
 
     if verbose:
         yield from _format_section("DECISIONS", map(str, details.decisions), "dim")
@@ -63,47 +101,50 @@ def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iter
         yield from (StyledLine(f"  {title}"), *body)
 
 
-def _format_drift(details: ResourceDetails) -> Iterator[StyledLine]:
-    report = details.report
-    resource = next((r for r in report.resources if r.logical_id == details.logical_id), None)
-    yield from _format_heading(details, resource)
-
+def _format_scan(report: StackReport, *, verbose: bool) -> list[StyledLine]:
+    """Return the findings, what was not compared and the warnings, without the stack's title and summary."""
     # The heading has these identifiers, and a scan of one resource is partial on purpose.
     shown = replace(
         report,
         resources=tuple(replace(item, physical_id="", construct_path="") for item in report.resources),
         warnings=tuple(text for text in report.warnings if text != PARTIAL_SCAN_WARNING),
     )
-    # Leave out the stack's title and summary. A clean stack has only the summary.
-    *lines, _summary = format_report(shown, verbose=True)
-    yield from lines[1:]
-    if not lines:
-        yield StyledLine("  no drift: all comparable properties have their expected values", "good")
+    return list(format_report(shown, verbose=verbose))[1:-1]
+
+
+def _format_missing_finding(details: ResourceDetails) -> Iterator[StyledLine]:
     name = details.finding_id
-    if resource and is_finding_id(name) and all(item.id != name for item in report.findings):
+    if details.resource and is_finding_id(name) and all(item.id != name for item in details.report.findings):
         yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
 
 
-def _format_heading(details: ResourceDetails, resource: ResourceResult | None) -> Iterator[StyledLine]:
+def _format_heading(details: ResourceDetails, labels: Sequence[str]) -> Iterator[StyledLine]:
+    """Yield the title, and those of the identifiers and links in `labels` that are known."""
     subject = details.logical_id
-    identifiers = {}
-    if resource:
+    identifiers = {"report": details.report_url}
+    if resource := details.resource:
         subject = format_resource(resource)
-        identifiers = {
+        identifiers |= {
             "construct": resource.construct_path,
             "physical id": resource.physical_id,
             "console": resource.console_url,
         }
-    identifiers["report"] = details.report_url
 
     report = details.report
     place = report.ref.region
     if report.account:
         place += f", account {report.account}"
     yield StyledLine(escape_controls(f"{subject} in {report.ref.name} ({place})"), "title")
-    for label, value in identifiers.items():
-        if value:
-            yield StyledLine(f"  {label}: {escape_controls(value)}", "dim")
+    for label in labels:
+        if value := identifiers.get(label):
+            yield StyledLine(f"  {label}: {escape_controls(value)}", "dim", may_wrap=False)
+
+
+def _format_history(details: ResourceDetails) -> Iterator[StyledLine]:
+    if details.history is None:
+        return
+    lines = [f"{f.path or '(the resource)'}: {_format_status(f, details.history)}" for f in details.tracked]
+    yield from _format_section("HISTORY", lines or ["no earlier findings for this resource"], "dim")
 
 
 def _format_authors(details: ResourceDetails) -> Iterator[str]:
