@@ -14,12 +14,12 @@ from driftwarden.core.formatting.wrapping import UNBREAKABLE
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--stack-region", "--only"),
     "What the deploy passes": ("--parameters", "--tags", "--change-set"),
-    "Which file to change": ("--template", "--write"),
+    "Which file to change": ("--template", "--write", "--confirm"),
     "What counts as drift": ("--undeclared", "--fail-on", "--ignore-file"),
     "Output": ("--json", "--format", "--output", "--verbose"),
     "Accept or revert": (
-        "--accept", "--reason", "--expires", "--revert", "--remove-undeclared", "--concurrency",
-        "--dry-run", "--yes",
+        "--interactive", "--accept", "--reason", "--expires", "--revert", "--remove-undeclared",
+        "--concurrency", "--dry-run", "--yes",
     ),
     "AWS access": ("--profile", "--role-arn"),
     "Deployment": ("--deployment", "--control-bucket", "--reports-bucket"),

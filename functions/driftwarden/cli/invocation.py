@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 import click
 
+from driftwarden.core.errors import DriftwardenError, summarize_error
+
 if TYPE_CHECKING:
+    from driftwarden.aws.clients import Clients
     from driftwarden.cli.output.console import ConsoleOutput
     from driftwarden.secrets import Redactor
 
@@ -18,7 +22,22 @@ class Invocation:
     All its output uses one redactor. A secret that the command has resolved is therefore also masked in an
     error that `main` prints. The redactor and the output are slow to import, and `--help` needs neither, so
     they are created on first use.
+
+    Attributes:
+        confirmations: How many times the user has answered yes. `--interactive` runs several commands.
     """
+
+    def __init__(self) -> None:
+        self.confirmations = 0
+        self._clients: dict[tuple[str | None, str | None], Clients] = {}
+
+    def get_clients(self, profile: str | None, region: str | None = None) -> Clients:
+        """Return the clients of a profile. Commands share them, so that it asks for one MFA code."""
+        from driftwarden.aws.clients import Clients
+
+        if (profile, region) not in self._clients:
+            self._clients[profile, region] = Clients(profile=profile, region=region)
+        return self._clients[profile, region]
 
     @cached_property
     def redactor(self) -> Redactor:
@@ -29,17 +48,37 @@ class Invocation:
     def create_output(self, *, json: bool) -> ConsoleOutput:
         from driftwarden.cli.output.console import ConsoleOutput
 
-        return ConsoleOutput(json=json, redactor=self.redactor)
+        return ConsoleOutput(json=json, redactor=self.redactor, on_confirm=self._count_confirmation)
+
+    def _count_confirmation(self) -> None:
+        self.confirmations += 1
 
     def warn(self, text: str) -> None:
         self._problem_output.warn(text)
 
-    def print_error(self, *lines: str) -> None:
-        self._problem_output.print_error(*lines)
+    def print_exception(self, error: Exception) -> None:
+        self._problem_output.print_error(*_describe_error(error))
 
     @cached_property
     def _problem_output(self) -> ConsoleOutput:
         return self.create_output(json=False)
+
+
+def _describe_error(error: Exception) -> Sequence[str]:
+    """Return the lines to print. They never include a traceback, which could contain a secret."""
+    if isinstance(error, click.ClickException):
+        return [line.strip() for line in error.format_message().splitlines()]
+    if isinstance(error, DriftwardenError):
+        return error.lines
+    if isinstance(error, OSError):
+        return [f"I/O error: {error.strerror or type(error).__name__}"]
+
+    # Imported here, because it loads botocore.
+    from driftwarden.aws.error_codes import describe_credential_error
+
+    if problem := describe_credential_error(error):
+        return [f"{problem}."]
+    return [f"Internal error ({summarize_error(error)}). Please report it."]
 
 
 def get_invocation() -> Invocation:

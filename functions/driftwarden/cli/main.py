@@ -16,7 +16,6 @@ from driftwarden.cli.exit_codes import FAILED, INTERRUPTED, SUCCESS
 from driftwarden.cli.invocation import Invocation
 from driftwarden.cli.output.streams import escape_unencodable_output, redirect_logged_warnings
 from driftwarden.cli.program import program
-from driftwarden.core.errors import DriftwardenError, summarize_error
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -41,28 +40,11 @@ def _run(arguments: list[str]) -> int:
     except click.exceptions.NoArgsIsHelpError as help_request:
         click.echo(help_request.message, err=True)
     except Exception as error:
-        invocation.print_error(*_describe_error(error))
+        invocation.print_exception(error)
 
     if arguments[:1] == [predeploy.name]:
         return UNDETERMINED  # Its status 1 would claim that an edit is at risk.
     return FAILED
-
-
-def _describe_error(error: Exception) -> Sequence[str]:
-    """Return the lines to print. They never include a traceback, which could contain a secret."""
-    if isinstance(error, click.ClickException):
-        return [line.strip() for line in error.format_message().splitlines()]
-    if isinstance(error, DriftwardenError):
-        return error.lines
-    if isinstance(error, OSError):
-        return [f"I/O error: {error.strerror or type(error).__name__}"]
-
-    # Imported here, because it loads botocore.
-    from driftwarden.aws.error_codes import describe_credential_error
-
-    if problem := describe_credential_error(error):
-        return [f"{problem}."]
-    return [f"Internal error ({summarize_error(error)}). Please report it."]
 
 
 @contextmanager

@@ -8,7 +8,8 @@ groups, and `pass_options` fills it.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+import sys
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import partial, wraps
@@ -30,6 +31,7 @@ _SCAN_OPTIONS: Final = (
     "source", "profile", "role_arn", "region", "state_bucket", "state_prefix", "control_bucket",
     "reports_bucket", "deployment", "ignore_file",
 )  # fmt: skip
+INTERACTIVE_HINT: Final = "To respond to one finding at a time, add --interactive."
 
 
 class DriftAction(StrEnum):
@@ -92,6 +94,21 @@ class FormatOptions:
         if self.output_format not in (None, "json"):
             raise UsageError(f"--json and --format {self.output_format} are mutually exclusive.")
         return "json"
+
+
+def is_terminal() -> bool:
+    """Return whether a person can read a question and answer it."""
+    return all(stream and stream.isatty() for stream in (sys.stdin, sys.stdout))
+
+
+def check_interactive(conflicts: Mapping[str, object]) -> None:
+    """Raise UsageError if `--interactive` cannot work. `conflicts` has the value of each excluded option."""
+    if given := [name for name, value in conflicts.items() if value]:
+        raise UsageError(f"--interactive cannot be combined with {' or '.join(given)}.")
+    if not is_terminal():
+        raise UsageError(
+            "--interactive needs a terminal for its input and output. In a script, leave it out."
+        )
 
 
 def pass_options(options_class: type[OptionsT]) -> Callable[[Callable[[OptionsT], int]], Callable[..., int]]:
@@ -183,6 +200,12 @@ reports_option = click.option(
 
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print only JSON on stdout.")
+
+interactive_option = click.option(
+    "--interactive",
+    is_flag=True,
+    help="Show one finding at a time, and ask whether to revert, keep, accept or ignore it.",
+)
 
 source_option = click.option(
     "--source",

@@ -102,7 +102,7 @@ def create_session(
     if options.region:
         out.warn("--region is deprecated; set AWS_REGION or use a profile.")
 
-    caller_clients = Clients(region=options.region, profile=options.profile)
+    caller_clients = invocation.get_clients(options.profile, options.region)
     clients = caller_clients.assume_role(options.role_arn)
     store = open_source(
         SourceKind.CDKD, clients, state_bucket=options.state_bucket, state_prefix=options.state_prefix

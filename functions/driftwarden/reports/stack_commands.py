@@ -18,7 +18,7 @@ from driftwarden.core.advice import (
     format_cli_command,
     format_stack_command,
 )
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
 from driftwarden.core.model import SourceKind, StackId, StackRef, StateOrigin
@@ -90,28 +90,42 @@ class StackCommands:
             return _DRIFTWARDEN
         return find_managing_tool(self.ref)
 
-    def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
-        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more.
-
-        Advice replaces the revert for a leaked access key, a failed stack, a stack that a tool manages, and a
-        value that cannot be restored. The first of these that applies is used.
-        """
+    def find_revert_advice(self, finding: Finding) -> str:
+        """Return the advice that replaces a finding's revert, or "" if it can be reverted."""
         if finding.severity.is_leaked_key:
-            yield NextStep(REPLACE_LEAKED_KEY)
-        elif self.failed_status:
-            yield NextStep(REPAIR_ADVICE.format(status=self.failed_status))
-        elif self.tool:
-            yield NextStep(self.tool.note)
-        elif not finding.revertible:
-            yield NextStep("A revert cannot restore this. The details say how to recover it")
+            return REPLACE_LEAKED_KEY
+        if self.failed_status:
+            return REPAIR_ADVICE.format(status=self.failed_status)
+        if self.tool:
+            return self.tool.note
+        if not finding.revertible:
+            return "A revert cannot restore this. The details say how to recover it"
+        return ""
+
+    def can_ignore(self, finding: Finding) -> bool:
+        """Return whether to offer `ignore`."""
+        return bool(finding.path) and not finding.severity.is_leaked_key
+
+    def can_accept(self, finding: Finding) -> bool:
+        """Return whether to offer `accept`."""
+        return self.can_ignore(finding) and not self.failed_status
+
+    def can_keep(self, finding: Finding) -> bool:
+        """Return whether to offer `keep`."""
+        return self.can_accept(finding) and finding.kind is not Kind.ADDITION and not self.tool
+
+    def iter_alert_steps(self, finding: Finding) -> Iterator[NextStep]:
+        """Yield one command each to revert, accept, ignore and explain a finding. `explain` has more."""
+        if advice := self.find_revert_advice(finding):
+            yield NextStep(advice)
         elif self.gate:
             yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
         else:
-            yield NextStep("Revert with your own permissions", self._format_revert(finding))
-        if finding.path and not finding.severity.is_leaked_key:
-            if not self.failed_status:
-                yield NextStep("Accept", self._format_suppress_command("accept", finding))
-            yield NextStep("Ignore", self._format_suppress_command("ignore", finding))
+            yield NextStep("Revert with your own permissions", self.format_revert(finding))
+        if self.can_accept(finding):
+            yield NextStep("Accept", self.format_suppress_command("accept", finding))
+        if self.can_ignore(finding):
+            yield NextStep("Ignore", self.format_suppress_command("ignore", finding))
         yield NextStep("Details", format_cli_command(self.deployment, "explain", finding.id))
 
     def iter_remediation_steps(self, findings: Sequence[Finding]) -> Iterator[NextStep]:
@@ -138,7 +152,7 @@ class StackCommands:
                 yield NextStep(REPLACE_LEAKED_KEY)
             elif tool:
                 name = _format_name(finding)
-                yield NextStep(f"To accept {name}", self._format_suppress_command("accept", finding))
+                yield NextStep(f"To accept {name}", self.format_suppress_command("accept", finding))
             else:
                 yield from self._iter_finding_steps(finding)
 
@@ -170,7 +184,7 @@ class StackCommands:
             yield NextStep(f"To ask an approver to undo {name}", format_revert_request(self.gate, finding.id))
         if finding.revertible:
             text = f"To undo {name} with your own permissions (shows a plan and asks first)"
-            yield NextStep(text, self._format_revert(finding), is_secondary=bool(self.gate))
+            yield NextStep(text, self.format_revert(finding), is_secondary=bool(self.gate))
         else:
             yield NextStep(
                 f"A revert cannot restore {name}, because the earlier value is not recorded. Restore it by "
@@ -180,11 +194,11 @@ class StackCommands:
             return
         yield NextStep(
             "If it is intended, update the template, or accept it",
-            self._format_suppress_command("accept", finding),
+            self.format_suppress_command("accept", finding),
         )
         if self.account:  # `ignore` needs the results of a scanner.
             yield NextStep(
-                "If a tool keeps making this change", self._format_suppress_command("ignore", finding)
+                "If a tool keeps making this change", self.format_suppress_command("ignore", finding)
             )
         # A report cannot tell a mask in the state from a value that the scan redacted.
         if finding.expected == MASK:
@@ -193,17 +207,25 @@ class StackCommands:
                 "Use a secret reference in the app, or add an ignore rule"
             )
 
-    def _format_revert(self, finding: Finding) -> str:
+    def format_keep(self, finding: Finding, *arguments: str) -> str:
+        """Return a `keep` command for one finding, with further arguments such as `--template`."""
+        words = ["keep", self.ref.name, *arguments, "--only", finding.id, "--stack-region", self.ref.region]
+        return format_cli_command(
+            self.deployment, *words, *SOURCE_ADVICE[self.ref.source].options, *self.options
+        )
+
+    def format_revert(self, finding: Finding) -> str:
+        """Return the command that reverts one finding with the caller's permissions."""
         return self.format_drift("--revert", "--only", finding.id)
 
-    def _format_suppress_command(self, verb: str, finding: Finding) -> str:
+    def format_suppress_command(self, verb: str, finding: Finding, reason: str = "") -> str:
         """Return an `accept` or `ignore` command. Both show the change and ask first."""
         arguments = [verb, finding.id]
         if verb == "ignore" and finding.status and finding.status.tool_role:
             # The command may be pasted hours later, when someone else has written the value.
             arguments += ["--by", finding.status.tool_role]
         return format_cli_command(
-            self.deployment, *arguments, "--reason", _SUPPRESS_REASONS[verb], *self.options
+            self.deployment, *arguments, "--reason", reason or _SUPPRESS_REASONS[verb], *self.options
         )
 
     def format_stack_command(self, verb: str) -> str:
@@ -226,9 +248,9 @@ def _format_name(finding: Finding) -> str:
     return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
 
 
-def format_revert_request(gate: str, finding_id: str) -> str:
+def format_revert_request(gate: str, finding_id: str, reason: str = _REVERT_REASON) -> str:
     """Return the command that asks the approvers of the deployment `gate` to revert a finding."""
-    return format_cli_command(gate, "revert", "request", finding_id, "--reason", _REVERT_REASON)
+    return format_cli_command(gate, "revert", "request", finding_id, "--reason", reason)
 
 
 def list_state_options(ref: StackRef, origin: StateOrigin | None, account: str) -> tuple[str, ...]:

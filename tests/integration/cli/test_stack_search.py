@@ -263,7 +263,9 @@ def test_revert_request_finds_the_region_of_a_stack(
     client = Mock(clients=clients, gate_resources=Mock(reports="reports"))
     client.request.return_value = {"outcome": "alreadyOpen", "planId": "1"}
     monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
-    monkeypatch.setattr("driftwarden.cli.commands.revert.run.Clients", lambda **_: Mock(region="sa-east-1"))
+    monkeypatch.setattr(
+        "driftwarden.cli.invocation.Invocation.get_clients", lambda *_: Mock(region="sa-east-1")
+    )
 
     def request(*arguments: str) -> CliResult:
         return account.run("revert", "request", *arguments, "--reason", "undo")

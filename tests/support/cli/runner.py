@@ -49,7 +49,7 @@ class CliResult:
 
 def invoke_cli(capsys: pytest.CaptureFixture[str], *arguments: str) -> CliResult:
     """Run the CLI and capture its output with `capsys`."""
-    status = _run(arguments)
+    status = run_main(arguments)
     captured = capsys.readouterr()
     return CliResult(status=status, out=captured.out, err=captured.err)
 
@@ -61,11 +61,12 @@ def invoke_cli_without_capsys(*arguments: str) -> CliResult:
         redirect_stdout(io.TextIOWrapper(out, "utf-8", write_through=True)),
         redirect_stderr(io.TextIOWrapper(err, "utf-8", write_through=True)),
     ):
-        status = _run(arguments)
+        status = run_main(arguments)
         return CliResult(status=status, out=out.getvalue().decode(), err=err.getvalue().decode())
 
 
-def _run(arguments: Sequence[str]) -> int:
+def run_main(arguments: Sequence[str]) -> int:
+    """Run the CLI with the current streams, and return its exit status."""
     from driftwarden.cli.main import main  # Imported lazily: most tests do not need the CLI.
 
     with pytest.raises(SystemExit) as exit_info:

@@ -10,11 +10,12 @@ import signal
 import subprocess
 import termios
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
 
+from tests.support.cli.terminal import CONTROL_SEQUENCE, QUESTION_ENDS
 from tests.support.docs.transcripts import OutputMatcher, Step
 from tests.support.paths import ROOT
 
@@ -32,8 +33,7 @@ _VARIABLES: Final = {
     "CI": "true",
     "TTY_COMPATIBLE": "0",
 }
-_QUESTION: Final = "[y/N] "
-_CONTROL_SEQUENCE: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\r")
+_ANSWER: Final = re.compile(f"(?:{'|'.join(map(re.escape, QUESTION_ENDS))})(.+)")
 # Other tests use the installed tools at the same time, so `make` must not install them again.
 _INSTALLED: Final = "-o .venv/.deploy-stamp -o .emulator/.stamp -o .tools/.stamp -o .build/.stamp"
 _MAKE: Final = f'make() {{ command make {_INSTALLED} "$@"; }}'
@@ -82,7 +82,7 @@ class Terminal:
     @property
     def output(self) -> str:
         """The text on the screen since the last command was entered, including what was typed after it."""
-        return _CONTROL_SEQUENCE.sub("", self._received.decode(errors="replace"))
+        return CONTROL_SEQUENCE.sub("", self._received.decode(errors="replace"))
 
     def wait_for(self, is_complete: Callable[[str], bool], seconds: float = _COMMAND_TIMEOUT_SECONDS) -> bool:
         """Read until the output is complete, and return False if that takes too long."""
@@ -100,15 +100,22 @@ class Terminal:
         self.wait_for(lambda output: "\n" in output)
         self._received = self._received.partition(b"\n")[2]
 
-    def run(self, command: str) -> str:
-        """Run a command, answer its question with `y`, and return its output."""
+    def run(self, command: str, answers: Iterable[str] = ()) -> str:
+        """Run a command, enter an answer at each question, and return its output."""
         self.start(command)
-        while self.wait_for(lambda output: output.endswith((_PROMPT, _QUESTION))):
+        remaining = iter(answers)
+        while self.wait_for(lambda output: output.endswith((_PROMPT, *QUESTION_ENDS))):
             if self.output.endswith(_PROMPT):
                 return self.output.removesuffix(_PROMPT)
-            os.write(self._descriptor, b"y\n")
-            self.wait_for(lambda output: not output.endswith(_QUESTION))
+            answer = next(remaining, None)
+            assert answer, f"The page does not answer this question:\n{self.output}"
+            self._enter(answer)
         raise AssertionError(f"`{command}` did not end:\n{self.output}")
+
+    def _enter(self, answer: str) -> None:
+        question = self.output
+        os.write(self._descriptor, f"{answer}\n".encode())
+        self.wait_for(lambda output: output != question)
 
     def close(self) -> None:
         """Press Ctrl-C, wait for the prompt, and close the window."""
@@ -141,7 +148,7 @@ class Reader:
         return list(filter(None, results))
 
     def _run(self, command: str, lines: list[str]) -> str | None:
-        output = self._second.run(self._matcher.replace_ids(command))
+        output = self._second.run(self._matcher.replace_ids(command), _ANSWER.findall("\n".join(lines)))
         print(f"$ {command}\n{output}")
         if self._matcher.match(lines, output):
             return None

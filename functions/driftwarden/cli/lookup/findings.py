@@ -86,12 +86,18 @@ def find_finding(
         stack = StackId.from_ref(ref, session.clients.account_id)
     if bucket is None:
         return StoredFinding(stack)
+    return load_stored_finding(session, bucket, stack, resource or target)
 
+
+def load_stored_finding(
+    session: CommandSession, bucket: ReportBucket, stack: StackId, name: str
+) -> StoredFinding:
+    """Return what `bucket` has of a stack, and of the finding if `name` is an id. Raises PublishError."""
     stored = load_supported_history(bucket, stack)
     if stored.error:
         session.out.warn(f"the finding history {stored.error}. It is shown as empty.")
     history = stored.record
-    tracked = _find_tracked(history, resource or target)
+    tracked = _find_tracked(history, name)
 
     # A partial scan does not replace the latest report, and that report omits an ended finding.
     report = load_latest_report(bucket, stack)

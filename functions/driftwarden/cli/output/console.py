@@ -50,8 +50,11 @@ _HANGING_INDENT: Final = 4
 class ConsoleOutput:
     """Writer for a command's stdout and stderr that redacts secrets. With `json`, text goes to stderr."""
 
-    def __init__(self, *, json: bool, redactor: Redactor) -> None:
+    def __init__(
+        self, *, json: bool, redactor: Redactor, on_confirm: Callable[[], None] | None = None
+    ) -> None:
         self.json = json
+        self._on_confirm = on_confirm
         self._verbose = False
         self._redactor = redactor
         self._stderr = _create_console(sys.stderr)
@@ -175,7 +178,10 @@ class ConsoleOutput:
         response = self.prompt(f"{question} [y/N]")
         if not response:
             raise UsageError("No confirmation received. For non-interactive use, add --yes.")
-        return response.strip().lower() in {"y", "yes"}
+        is_confirmed = response.strip().lower() in {"y", "yes"}
+        if is_confirmed and self._on_confirm:
+            self._on_confirm()
+        return is_confirmed
 
     def print_json(self, value: object) -> None:
         """Print a value to stdout as redacted, indented JSON."""

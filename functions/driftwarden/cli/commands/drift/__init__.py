@@ -14,10 +14,12 @@ from driftwarden.cli.options import (
     DriftAction,
     FormatOptions,
     ScannerDataOptions,
+    check_interactive,
     connection_options,
     deployment_option,
     fail_on_option,
     ignore_file_option,
+    interactive_option,
     json_option,
     output_option,
     pass_options,
@@ -55,6 +57,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     fail_on: SeverityLevel | None
     output_file: Path | None
 
+    interactive: bool
     accept: bool
     reason: str
     expires: str
@@ -73,6 +76,18 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
             raise UsageError("--reason and --expires require --accept.")
         if self.remediates and (self.fail_on or self.output_format or self.output_file):
             raise UsageError("--fail-on, --format and --output cannot be combined with --accept or --revert.")
+        if self.interactive:
+            check_interactive(
+                {
+                    "--json": self.as_json,
+                    "--format": self.output_format not in (None, "text"),
+                    "--output": self.output_file,
+                    "--accept": self.accept,
+                    "--revert": self.revert,
+                    "--dry-run": self.dry_run,
+                    "--yes": self.yes,
+                }
+            )
 
     @property
     def remediates(self) -> bool:
@@ -92,6 +107,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     cls=SectionedCommand,
     examples={
         "drift 'Shop-*' Billing": "Scan some stacks",
+        "drift Shop --interactive": "Respond to one finding at a time",
         "drift --all --stack-region all": "Scan all stacks in all regions",
         "drift --all --format sarif -o drift.sarif --fail-on high": "Fail a CI job on high or critical drift",
         "drift Shop --revert --only Orders:Tags --dry-run": "Preview the revert of one property",
@@ -137,6 +153,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 @output_option
 @fail_on_option
 @reports_option
+@interactive_option
 @click.option(
     "--accept", is_flag=True, help="Accept the live values as correct. The template stays as it is."
 )
@@ -172,8 +189,8 @@ def drift(options: DriftOptions) -> int:
     """Scan stacks from this computer, and print their drift.
 
     Name stacks, patterns such as 'Shop-*', CDK construct paths or finding ids. You can omit the name if there
-    is only one stack. Nothing is changed unless you add --revert or --accept. Both print a plan and ask
-    first.
+    is only one stack. Nothing is changed unless you add --interactive, --revert or --accept. Each shows
+    the change and asks first.
 
     In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
     stack, only changed values, deleted resources and critical findings do, unless you add --strict.

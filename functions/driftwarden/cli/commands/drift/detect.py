@@ -15,6 +15,7 @@ from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.scan_many import scan_sources
 from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.lookup.selectors import warn_unmatched_paths
+from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.session import CommandSession, warn_about_stack
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code, is_fully_compared
@@ -78,15 +79,16 @@ def scan_and_report(
     rule_usage = RuleUsage()
     totals = _Totals()
     exit_codes: set[int] = set()
-    only = SELECT_ALL
-    if sources:
-        only = sources[0].settings.only
+    drifted: list[StackReport] = []
+    only = next((source.settings.only for source in sources), SELECT_ALL)
 
     def tally_reports(reports: Iterable[StackReport]) -> Iterator[StackReport]:
         for report in reports:
             warn_unmatched_paths(session, only, [report])
             if report not in unreadable:
                 totals.add(report)
+            if options.interactive and report.findings:
+                drifted.append(report)
             # The text report includes its warnings; any other output would hide them from the user.
             if session.out.json or options.output_file:
                 warn_about_stack(session, report.ref, list_warnings(report.warnings, report.resources))
@@ -112,7 +114,32 @@ def scan_and_report(
         _warn_about_unused_rules(session, options, rule_usage)
     if options.all_stacks:
         session.out.print_line(totals.format(len(unreadable)))
+    if totals.levels:
+        _offer_responses(session, options, sources_to_scan, drifted)
     return combine_exit_codes(*exit_codes)
+
+
+def _offer_responses(
+    session: CommandSession,
+    options: DriftOptions,
+    sources: Sequence[SourceStacks],
+    reports: Sequence[StackReport],
+) -> None:
+    """Walk through the findings of `reports`, or else mention how to."""
+    if not options.interactive:
+        if is_terminal() and not (session.out.json or options.output_file):
+            session.out.print_note(INTERACTIVE_HINT)
+        return
+
+    # Imported here, because a plain scan needs no stored results.
+    from driftwarden.cli.walkthrough.items import Item, iter_scanned_items
+    from driftwarden.cli.walkthrough.run import walk_through
+
+    items: list[Item] = []
+    for source in sources:
+        kind = source.session.store.kind
+        items += iter_scanned_items(source.session, [item for item in reports if item.ref.source is kind])
+    walk_through(session.out, items)
 
 
 def _warn_about_unused_rules(session: CommandSession, options: DriftOptions, usage: RuleUsage) -> None:

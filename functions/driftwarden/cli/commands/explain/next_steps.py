@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
-from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
-from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.findings import Finding
 from driftwarden.core.model import Outcome, SourceKind
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.stack_commands import StackCommands
@@ -37,26 +36,18 @@ def _offer_keep(
     details: ResourceDetails, commands: StackCommands, findings: Sequence[Finding]
 ) -> Iterator[NextStep]:
     """Offer `keep` for the first finding that is a property value. Alerts never offer it."""
-    ref = commands.ref
     # Only an acceptance has a time, `at`. An accepted value still belongs in the template.
     accepted = [f for f in details.report.findings if f.suppression and f.suppression.at]
-    values = [item for item in (*findings, *accepted) if item.path and item.kind is not Kind.ADDITION]
-    if not values or commands.tool or commands.failed_status:
-        return
-    finding = values[0]
-    if finding.severity.is_leaked_key:
+    finding = next(filter(commands.can_keep, (*findings, *accepted)), None)
+    if finding is None:
         return
 
-    arguments = ["keep", ref.name]
-    is_app = ref.source is SourceKind.CDKD or any(item.construct_path for item in details.report.resources)
-    if is_app:
-        purpose = "To see what to set in the CDK app"
+    is_cdkd = commands.ref.source is SourceKind.CDKD
+    if is_cdkd or any(item.construct_path for item in details.report.resources):
+        yield NextStep("To see what to set in the CDK app", commands.format_keep(finding))
     else:
-        purpose = "To write it into your template (prints a diff)"
-        arguments += ["--template", "template.yaml"]
-    arguments += ["--only", finding.id, "--stack-region", ref.region]
-    arguments += [*SOURCE_ADVICE[ref.source].options, *commands.options]
-    yield NextStep(purpose, format_cli_command(commands.deployment, *arguments))
+        command = commands.format_keep(finding, "--template", "template.yaml")
+        yield NextStep("To write it into your template (prints a diff)", command)
 
 
 def _explain_clean_result(details: ResourceDetails) -> str:

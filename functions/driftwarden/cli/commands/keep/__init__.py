@@ -16,6 +16,7 @@ from driftwarden.cli.options import (
     scanner_data_options,
     stack_regions_option,
 )
+from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 
 
@@ -26,10 +27,15 @@ class KeepOptions(ScannerDataOptions):
     stack: str
     template: Path | None
     write: bool
+    confirm: bool
     only: tuple[str, ...]
     regions: tuple[str, ...]
     as_json: bool
     ignore_file: Path | None
+
+    def __post_init__(self) -> None:
+        if self.confirm and (self.write or self.as_json):
+            raise UsageError("--confirm cannot be combined with --write or --json.")
 
     @property
     def selectors(self) -> tuple[str, ...]:
@@ -59,6 +65,7 @@ class KeepOptions(ScannerDataOptions):
     help="The stack's CloudFormation or SAM template, or the output of `cdk synth`. Default: cdk.out.",
 )
 @click.option("--write", is_flag=True, help="Change the file. Otherwise the diff is only printed.")
+@click.option("--confirm", is_flag=True, help="Print the diff, and then ask whether to change the file.")
 @click.option(
     "--only",
     multiple=True,

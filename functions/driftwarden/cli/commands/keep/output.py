@@ -115,5 +115,3 @@ def _summarize(report: KeepReport, *, is_written: bool) -> Iterator[str]:
         yield f"Edits can be missing, because these were not fully compared (see `drift`): {names}."
     if is_written:
         yield "The file was changed."
-    elif report.text:
-        yield "To change the file, add --write."

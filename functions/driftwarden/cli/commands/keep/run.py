@@ -75,9 +75,19 @@ def run_keep(options: KeepOptions) -> int:
 
     is_written = options.write and bool(report.text)
     print_keep_report(session.out, report, diff, source_lines, is_written=is_written)
+    if text and report.text and not (options.write or options.as_json):
+        _offer_write(session, options, file, text, report.text)
     if any(item.status is Status.REFUSED for item in report.results):
         return _REFUSED
     return SUCCESS
+
+
+def _offer_write(session: CommandSession, options: KeepOptions, file: Path, before: str, after: str) -> None:
+    if not options.confirm:
+        session.out.print_line("To change the file, add --write.")
+    elif session.confirm(f"Change {file}?", assume_yes=False):
+        _write_template(file, before, after)
+        session.out.print_line("The file was changed.")
 
 
 def _read_template(session: CommandSession, file: Path) -> str | None:

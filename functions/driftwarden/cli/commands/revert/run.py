@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable
 
-from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.revert import DecisionOptions, PlanOptions, RequestOptions
 from driftwarden.cli.commands.revert.selection import build_selection
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
@@ -96,7 +95,7 @@ class _GateSession:
     """The client of the deployment's gate, and the command's output."""
 
     def __init__(self, options: DeploymentOptions) -> None:
-        clients = Clients(profile=options.profile)
+        clients = get_invocation().get_clients(options.profile)
         self.out = get_invocation().create_output(json=options.as_json)
         self.client = ApprovalClient.from_deployment(clients, options.deployment, self.out.print_note)
         self.caller_region = clients.region

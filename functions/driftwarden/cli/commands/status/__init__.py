@@ -10,6 +10,8 @@ from driftwarden.cli.help import DocumentedCommand
 from driftwarden.cli.options import (
     FormatOptions,
     ScannerDataOptions,
+    check_interactive,
+    interactive_option,
     json_option,
     names_argument,
     parse_severity,
@@ -29,14 +31,27 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
     severity: SeverityLevel | None
     owner: str
     show_suppressed: bool
+    interactive: bool
     output: str | None
     """Not a `Path`, which would drop the final slash that marks a folder."""
+
+    def __post_init__(self) -> None:
+        if self.interactive:
+            check_interactive(
+                {
+                    "--json": self.as_json,
+                    "--format": self.output_format not in (None, "text"),
+                    "--output": self.output,
+                    "--all": self.show_suppressed,
+                }
+            )
 
 
 @click.command(
     cls=DocumentedCommand,
     examples={
         "status --severity high --owner payments": "List one team's high and critical findings",
+        "status --interactive": "Respond to one finding at a time",
         "status 'Shop-*' --all --verbose": "Show everything about some stacks",
         "status --format html -o drift-report/": "Save the findings as web pages",
     },
@@ -67,6 +82,7 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
     type=click.Path(writable=True),
     help="Write to a file. For html, name a FOLDER/ to also get each stack's page.",
 )
+@interactive_option
 @scanner_data_options
 @pass_options(StatusOptions)
 def status(options: StatusOptions) -> int:

@@ -13,9 +13,12 @@ from driftwarden.cli.commands.status import StatusOptions
 from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows
 from driftwarden.cli.commands.status.text import build_row_entry, format_summary
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
+from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.listing import format_entries
 from driftwarden.cli.session import CommandSession, create_session
+from driftwarden.cli.walkthrough.items import iter_stored_items
+from driftwarden.cli.walkthrough.run import walk_through
 from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.model import SeverityLevel, StackId
@@ -60,6 +63,10 @@ def run_status(options: StatusOptions) -> int:
     _write_report(session.out, options, report, reports)
     if reports is None:
         return FAILED
+    if options.interactive:
+        walk_through(session.out, iter_stored_items(session, reports, report))
+    elif report.list_findings() and is_terminal() and not (session.out.json or options.output):
+        session.out.print_note(INTERACTIVE_HINT)
     return SUCCESS
 
 
@@ -162,6 +169,8 @@ def _write_report(
     # Without a deployment, the unwatched stacks are all that there is to list.
     verbose = options.verbose or reports is None
     rows = list(iter_rows(report, suppressed=options.show_suppressed, verbose=verbose))
+    if options.interactive:  # The findings follow one at a time.
+        rows = [row for row in rows if "id" not in row]
     file = None
     is_folder = False
     if options.output:

@@ -1,0 +1,149 @@
+"""Converts the results of `drift` and `status` to the items of a walk-through."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+from functools import cache, partial
+from typing import Final
+
+from driftwarden.cli.lookup.findings import load_stored_finding
+from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.options import list_scan_arguments
+from driftwarden.cli.session import CommandSession
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError
+from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.findings.history import FindingHistory
+from driftwarden.findings.store import load_supported_history
+from driftwarden.fleet.report import FindingRow, FleetReport
+from driftwarden.reports.display import format_location, sort_findings
+from driftwarden.reports.stack_commands import StackCommands, list_state_options
+from driftwarden.reports.storage.s3 import ReportBucket
+
+_REPEATED_OPTIONS: Final = (
+    "source", "profile", "role_arn", "state_bucket", "state_prefix", "control_bucket", "reports_bucket",
+)  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Subject:
+    """What decides the responses to a finding.
+
+    Attributes:
+        finding: None for a failed or incomplete scan, and if the finding's report is no longer stored.
+        is_from_app: Whether a CDK app generates the stack's template.
+        is_local: Whether the stack is in the caller's account, so that a command can read it.
+        is_reported: Whether a scanner has stored the finding, which `ignore` needs.
+        has_acceptance_store: Whether there is a bucket for the stack's acceptances.
+    """
+
+    commands: StackCommands
+    finding: Finding | None = None
+    is_from_app: bool = False
+    is_local: bool = True
+    is_reported: bool = True
+    has_acceptance_store: bool = True
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Item:
+    """One open finding.
+
+    Attributes:
+        location: The resource and the property, such as `Orders:VisibilityTimeout`.
+        summary: One sentence about what was found, if a scanner wrote one.
+        author: Who made the edit, if that is known without a request.
+        request: The open revert request, if any.
+        load: Reads the rest when the finding's turn comes. Raises DriftwardenError.
+    """
+
+    id: str
+    level: SeverityLevel
+    stack: StackId
+    location: str
+    summary: str = ""
+    author: str = ""
+    request: str = ""
+    load: Callable[[], Subject]
+
+
+def iter_scanned_items(session: CommandSession, reports: Iterable[StackReport]) -> Iterator[Item]:
+    """Yield the open findings of `drift`. `session` is that of the reports' source."""
+    load_history = cache(partial(_load_history, session))
+
+    def load(stack: StackId, report: StackReport, finding: Finding) -> Subject:
+        return _describe_scanned(session, report, finding, load_history(stack))
+
+    for report in reports:
+        stack = StackId.from_ref(report.ref, session.clients.account_id)
+        for finding in sort_findings(report.findings):
+            yield Item(
+                id=finding.id,
+                level=finding.severity.level,
+                stack=stack,
+                location=format_location(finding),
+                load=partial(load, stack, report, finding),
+            )
+
+
+def _load_history(session: CommandSession, stack: StackId) -> FindingHistory | None:
+    try:
+        return load_supported_history(require_reports_bucket(session), stack).record
+    except DeploymentNotFound:
+        return None
+    except (ConfigurationError, PublishError) as error:
+        session.out.warn(f"a revert request and `ignore` need the deployment, and are not offered. {error}")
+        return None
+
+
+def _describe_scanned(
+    session: CommandSession, report: StackReport, finding: Finding, history: FindingHistory | None
+) -> Subject:
+    commands = StackCommands(report.ref, deployment=session.deployment.name).with_origin(report.origin)
+    if history and history.last_scan and history.last_scan.scanner and history.last_scan.scanner.has_gate:
+        commands = replace(commands, gate=session.deployment.name)
+    state_options = list_state_options(report.ref, report.origin, session.clients.account_id)
+    is_cdkd = report.ref.source is SourceKind.CDKD
+    return Subject(
+        commands=_add_given_options(replace(commands, options=state_options)),
+        finding=finding,
+        is_from_app=is_cdkd or any(resource.construct_path for resource in report.resources),
+        is_reported=bool(history and finding.id in history.findings_by_id),
+        has_acceptance_store=session.store.control.has_bucket,
+    )
+
+
+def iter_stored_items(session: CommandSession, bucket: ReportBucket, report: FleetReport) -> Iterator[Item]:
+    """Yield the open findings of `status`."""
+    for stack, row in report.list_findings():
+        yield Item(
+            id=row.id,
+            level=row.severity,
+            stack=stack.stack_id,
+            location=row.location,
+            summary=row.summary,
+            author=row.author,
+            request=row.request,
+            load=partial(_describe_stored, session, bucket, stack.stack_id, row),
+        )
+
+
+def _describe_stored(
+    session: CommandSession, bucket: ReportBucket, stack: StackId, row: FindingRow
+) -> Subject:
+    stored = load_stored_finding(session, bucket, stack, row.id)
+    commands = StackCommands(stack.ref, deployment=session.deployment.name)
+    if stored.report:
+        commands = StackCommands.from_scan_report(stored.report)
+    return Subject(
+        commands=_add_given_options(commands),
+        finding=stored.finding,
+        is_from_app=stack.source is SourceKind.CDKD or bool(row.construct_path),
+        is_local=stack.account == session.clients.account_id,
+    )
+
+
+def _add_given_options(commands: StackCommands) -> StackCommands:
+    # The last of two values counts, so the stack's own state location overrides a given one.
+    return replace(commands, options=(*list_scan_arguments(_REPEATED_OPTIONS), *commands.options))

@@ -1,0 +1,171 @@
+"""Asks for a response to each finding, runs it, and says what is left."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+import click
+
+from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.invocation import get_invocation
+from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.walkthrough.items import Item, Subject
+from driftwarden.cli.walkthrough.responses import Choice, Response, explain_missing_revert, list_responses
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.formatting.lines import StyledLine
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.reports.display import format_levels
+from driftwarden.reports.text import SEVERITY_STYLES, format_finding
+
+_MAX_LISTED: Final = 10
+
+
+class _Quit(Exception):
+    """The user chose to quit, or the input ended."""
+
+
+def walk_through(out: ConsoleOutput, items: Iterable[Item]) -> None:
+    """Offer the responses to each finding, the most severe first, and then print a summary.
+
+    Raises:
+        KeyboardInterrupt: The user pressed Ctrl-C. The summary is printed first.
+        click.Abort: The same, during a command.
+    """
+    ordered = sorted(items, key=lambda item: item.level.rank)
+    if ordered:
+        _WalkThrough(out, ordered).run()
+
+
+class _WalkThrough:
+    def __init__(self, out: ConsoleOutput, items: Sequence[Item]) -> None:
+        self._out = out
+        self._items = items
+        self._invocation = get_invocation()
+        self._completed: dict[str, Choice] = {}
+        self._incomplete: set[str] = set()
+        """The findings whose command was confirmed, and then failed or was interrupted."""
+
+    def run(self) -> None:
+        try:
+            for number, item in enumerate(self._items, 1):
+                self._respond(item, f"({number}/{len(self._items)})")
+        except _Quit:
+            return
+        finally:
+            self._out.print_lines(self._format_summary())
+
+    def _respond(self, item: Item, position: str) -> None:
+        """Ask until a response is complete, or the user skips the finding."""
+        title = f"{position} {item.level.upper()}  {item.location}"
+        self._out.print_lines(
+            [StyledLine(""), StyledLine(escape_controls(title), SEVERITY_STYLES[item.level])]
+        )
+        try:
+            subject = item.load()
+        except DriftwardenError as error:
+            self._out.print_error(*error.lines)
+            return
+        self._out.print_lines(_format_item(item, subject, self._out.width))
+
+        responses = list_responses(item, subject)
+        while item.id not in self._completed:
+            choice = self._ask_choice([*responses, Choice.SKIP, Choice.QUIT])
+            if choice is Choice.QUIT:
+                raise _Quit
+            if choice is Choice.SKIP:
+                return
+            self._run_response(item, choice, responses[choice])
+            if item.id not in self._completed:
+                self._out.print_lines([StyledLine(""), StyledLine(escape_controls(title), "title")])
+
+    def _ask_choice(self, choices: Sequence[Choice]) -> Choice:
+        menu = ", ".join(f"[{choice.key}]{choice.label[1:]}" for choice in choices)
+        while True:
+            answer = self._ask(f"{menu}, [?]:").lower()
+            for choice in choices:
+                if answer in (choice.key, choice.label, *choice.label.split()):
+                    return choice
+            for choice in choices:
+                self._out.print_line(f"  {choice.key} - {choice.label}: {choice.description}")
+
+    def _ask(self, question: str) -> str:
+        answer = self._out.prompt(question)
+        if not answer:
+            self._out.print_line("")  # Ctrl-D does not end the line.
+            raise _Quit
+        return answer.strip()
+
+    def _run_response(self, item: Item, choice: Choice, response: Response) -> None:
+        answer = ""
+        if response.question:
+            answer = self._ask(f"{response.question} (empty to go back):")
+            if not answer:
+                return
+        command = response.format_command(answer)
+        self._out.print_lines([StyledLine(escape_controls(f"Command: {command}"), "dim", may_wrap=False)])
+
+        # A command can succeed without a change, for example if the user declines it.
+        confirmations = self._invocation.confirmations
+        status = None
+        try:
+            if not response.confirmation or self._out.confirm(response.confirmation):
+                status = _run_command(command)
+        except click.Abort:
+            raise
+        except Exception as error:
+            self._invocation.print_exception(error)
+        finally:
+            if self._invocation.confirmations > confirmations:
+                self._record(item, choice, status)
+
+    def _record(self, item: Item, choice: Choice, status: int | None) -> None:
+        if status == SUCCESS:
+            self._completed[item.id] = choice
+        else:
+            self._incomplete.add(item.id)
+
+    def _format_summary(self) -> Iterator[StyledLine]:
+        yield StyledLine("")
+        counts = Counter(self._completed.values())
+        if counts:
+            results = ", ".join(f"{counts[choice]} {choice.result}" for choice in Choice if counts[choice])
+            yield StyledLine(f"Done: {results}.", "good")
+        left = [item for item in self._items if item.id not in self._completed]
+        if not left:
+            yield StyledLine("No finding is left.", "good")
+            return
+
+        levels = format_levels(item.level for item in left)
+        yield StyledLine(f"Left: {format_count(len(left), 'finding')} ({levels}).", "warn")
+        for number, item in enumerate(left):
+            if number < _MAX_LISTED or item.id in self._incomplete:
+                yield StyledLine(escape_controls(f"  {item.level}  {item.stack.name}  {item.location}"))
+            if item.id in self._incomplete:
+                yield StyledLine("    You confirmed a command that did not finish. Scan again.", "warn")
+        if len(left) > _MAX_LISTED:
+            yield StyledLine("  ...")
+
+
+def _format_item(item: Item, subject: Subject, width: int) -> Iterator[StyledLine]:
+    yield StyledLine(escape_controls(f"  stack {item.stack.description}"), "dim")
+    if subject.finding:
+        yield from format_finding(replace(subject.finding, id=""), width)
+    else:
+        yield StyledLine(escape_controls(f"  {item.summary}"))
+    if item.author:
+        yield StyledLine(escape_controls(f"  by {item.author}"))
+    if reason := explain_missing_revert(item, subject):
+        yield StyledLine(escape_controls(f"  {reason}."), "warn")
+
+
+def _run_command(command: str) -> int:
+    """Run a `driftwarden` command line in this process, and return its exit code."""
+    name, *arguments = shlex.split(command)
+    program = click.get_current_context().find_root().command
+    status: int | None = program(arguments, prog_name=name, standalone_mode=False, obj=get_invocation())
+    return status or SUCCESS

@@ -1,0 +1,228 @@
+"""`drift --interactive` and `status --interactive`, on a pseudo-terminal."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from driftwarden.aws.clients import Clients
+from driftwarden.cli.options import INTERACTIVE_HINT
+from driftwarden.core.errors import DriftwardenError
+from driftwarden.gate.client import ApprovalClient
+from tests.support.cli.runner import CliResult
+from tests.support.cli.terminal import COLUMNS, CTRL_C, CTRL_D, invoke_on_terminal
+from tests.support.cloudformation.account import Account, account, run_scanner
+
+__all__ = ["account", "run_scanner"]
+
+Scanner = Callable[..., list[Any]]
+DRIFT = ("drift", "Shop")
+STATUS = ("status",)
+TEMPLATE = "Resources:\n  Jobs:\n    Type: AWS::SQS::Queue\n    Properties:\n      VisibilityTimeout: 30\n"
+TIMEOUT = "Jobs:VisibilityTimeout"
+TAG = "Jobs:Tags.team"
+SECRET = "correct-horse-battery-staple-77"
+
+
+@pytest.fixture
+def edited(account: Account) -> Account:
+    """A stack with a medium finding, and a low one whose path sorts before it."""
+    account.deploy_queue()
+    account.set_timeout(90)
+    account.sqs.tag_queue(QueueUrl=account.url, Tags={"team": "a"})
+    return account
+
+
+@pytest.fixture
+def watched(edited: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch) -> Account:
+    monkeypatch.setattr("driftwarden.cli.commands.accept.run._AcceptCommand._run_scanner", lambda _: False)
+    run_scanner()
+    return edited
+
+
+def walk(command: tuple[str, ...], *answers: str) -> CliResult:
+    result = invoke_on_terminal([*command, "--interactive"], answers)
+    print(result.out)
+    return result
+
+
+def list_menus(result: CliResult) -> list[str]:
+    """Return the keys of each menu, such as `rkdsq`."""
+    menus = [line for line in result.out.splitlines() if "[q]uit" in line]
+    return ["".join(re.findall(r"\[([a-z])\]", line)) for line in menus]
+
+
+def get_summary(result: CliResult) -> str:
+    return result.out.rpartition("\n\n")[2]
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+def test_revert_changes_only_the_shown_finding(watched: Account, command: tuple[str, ...]) -> None:
+    result = walk(command, "r", "y", "s")
+    assert re.findall(r"\(\d/2\) (.*)", result.out) == [f"MEDIUM  {TIMEOUT}", f"LOW  {TAG}"]
+    assert "VisibilityTimeout: 90 -> 30" in result.out.partition("[y/N]")[0]
+    assert watched.find_drift() == [TAG]
+    assert get_summary(result) == f"Done: 1 reverted.\nLeft: 1 finding (1 low).\n  low  Shop  {TAG}\n"
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+def test_accept_and_ignore_store_the_reasons(watched: Account, command: tuple[str, ...]) -> None:
+    result = walk(command, "a", "Ana's import; $(slow)", "y", "ignore", "set by billing", "y")
+    assert get_summary(result) == "Done: 1 accepted, 1 ignored.\nNo finding is left.\n"
+    stored = watched.read_bucket("control")
+    assert "Ana's import; $(slow)" in stored
+    assert "set by billing" in stored
+    assert "[q]uit" not in walk(DRIFT).out
+
+
+@pytest.mark.parametrize(
+    "answers", [("r", "n"), ("a", "why", "n"), ("i", "why", ""), ("a", ""), ("x",), ("",)]
+)
+def test_declined_response_changes_nothing(watched: Account, answers: tuple[str, ...]) -> None:
+    result = walk(STATUS, *answers, "q")
+    assert get_summary(result).startswith("Left: 2 findings (1 medium, 1 low).")
+    assert "did not finish" not in result.out
+    assert "(2/2)" not in result.out
+    assert (watched.get_timeout(), watched.read_bucket("control")) == (90, "")
+
+
+@pytest.mark.parametrize(
+    ("answers", "status"), [(["q"], 0), ([CTRL_D], 0), ([CTRL_C], 130), (["r", CTRL_C], 130)]
+)
+def test_leaving_keeps_what_was_confirmed(watched: Account, answers: list[str], status: int) -> None:
+    result = walk(STATUS, "r", "y", *answers)
+    assert result.status == status
+    assert f"Done: 1 reverted.\nLeft: 1 finding (1 low).\n  low  Shop  {TAG}\n" in result.out
+    assert watched.find_drift() == [TAG]
+
+
+@pytest.mark.parametrize(("error", "answers"), [(KeyboardInterrupt(), []), (OSError(), ["q"])])
+def test_confirmed_command_that_does_not_finish_is_named(
+    watched: Account, monkeypatch: pytest.MonkeyPatch, error: BaseException, answers: list[str]
+) -> None:
+    monkeypatch.setattr("driftwarden.remediation.apply.revert.Reverter.revert", Mock(side_effect=error))
+    result = walk(STATUS, "r", "y", *answers)
+    assert f"{TIMEOUT}\n    You confirmed a command that did not finish." in result.out
+    assert "Done:" not in result.out
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+def test_with_a_gate_a_revert_is_a_request(
+    edited: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch, command: tuple[str, ...]
+) -> None:
+    monkeypatch.setenv("HAS_GATE", "true")
+    run_scanner()
+    client = Mock()
+    client.request.return_value = {"planId": "a" * 64, "outcome": "alreadyOpen"}
+    monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
+
+    result = walk(command, "r", "not this one", "n", "revert", "too long", "y", "q")
+    ((selection, reason),) = (call.args for call in client.request.call_args_list)
+    assert (len(selection["findings"]), reason, edited.get_timeout()) == (1, "too long", 90)
+    assert get_summary(result).startswith("Done: 1 sent for approval.")
+    menus = re.findall(r"\[r\]equest revert.*\[\?\]: ", result.out)
+    assert 0 < max(map(len, menus)) < COLUMNS, "the longest menu leaves room for its answer"
+
+
+def test_keep_shows_the_diff_before_it_writes(edited: Account, tmp_path: Path) -> None:
+    file = tmp_path / "my template.yaml"
+    file.write_text(TEMPLATE)
+    assert "missing.yaml does not exist" in walk(DRIFT, "k", "missing.yaml", "k", str(file), "n", "q").out
+    assert file.read_text() == TEMPLATE
+
+    result = walk(DRIFT, "k", str(file), "y", "q")
+    assert "+      VisibilityTimeout: 90" in result.out.partition("[y/N]")[0]
+    assert file.read_text() == TEMPLATE.replace("30", "90")
+    assert get_summary(result).startswith("Done: 1 kept")
+
+
+def test_details_return_to_the_same_finding(watched: Account) -> None:
+    result = walk(STATUS, "d", "q")
+    assert "console: https://" in result.out
+    assert result.out.count("(1/2)") == 2
+
+
+class TestOffers:
+    def test_watched_stack_has_all(self, watched: Account) -> None:
+        assert list_menus(walk(DRIFT, "q")) == ["rkaidsq"]
+
+    def test_without_a_deployment_nothing_can_be_stored(self, edited: Account) -> None:
+        assert list_menus(walk(DRIFT, "q")) == ["rkdsq"]
+
+    def test_unreported_finding_cannot_be_ignored(self, edited: Account) -> None:
+        edited.install_driftwarden()
+        assert list_menus(walk(DRIFT, "q")) == ["rkadsq"]
+
+    def test_deleted_resource_has_only_details(self, edited: Account) -> None:
+        edited.sqs.delete_queue(QueueUrl=edited.url)
+        result = walk(DRIFT, "r", "q")
+        assert list_menus(result) == ["dsq", "dsq"]
+        assert "A revert cannot restore this" in result.out
+
+    def test_failed_scan_has_only_details(self, account: Account, run_scanner: Scanner) -> None:
+        account.deploy_queue()
+        with pytest.raises(DriftwardenError):
+            run_scanner(stack="Missing")
+        assert list_menus(walk(STATUS, "q")) == ["dsq"]
+
+    def test_other_account_is_not_written_to(self, watched: Account, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(Clients, "account_id", "999999999999")
+        assert list_menus(walk(STATUS, "q")) == ["aidsq"]
+
+
+def test_secret_is_never_shown(account: Account, run_scanner: Scanner) -> None:
+    account.deploy_function({"MODE": "a"}, {"MODE": "a", "DB_PASSWORD": SECRET})
+    run_scanner()
+    for command in (DRIFT, STATUS):
+        result = walk(command, "d", "r", "n", "i", "why", "n", "q")
+        assert "DB_PASSWORD" in result.out
+        assert SECRET not in result.out
+
+
+def test_commands_share_the_credentials(watched: Account, monkeypatch: pytest.MonkeyPatch) -> None:
+    create = Mock(wraps=Clients)
+    monkeypatch.setattr("driftwarden.aws.clients.Clients", create)
+    walk(STATUS, "d", "r", "n", "q")
+    assert create.call_count == 1
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+def test_plain_command_mentions_the_flag_only_in_a_terminal(
+    watched: Account, command: tuple[str, ...]
+) -> None:
+    shown = invoke_on_terminal(command).out
+    assert INTERACTIVE_HINT in shown
+    assert "[q]uit" not in shown
+    assert "--interactive" not in invoke_on_terminal([*command, "--json"]).out
+    assert "--interactive" not in watched.run(*command).output
+
+
+@pytest.mark.parametrize("command", [DRIFT, STATUS])
+def test_flag_needs_a_terminal(account: Account, command: tuple[str, ...]) -> None:
+    result = account.run(*command, "--interactive")
+    assert (result.status, result.out) == (1, "")
+    assert "--interactive needs a terminal" in result.err
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "drift --json",
+        "drift --format=sarif",
+        "drift --revert",
+        "drift --accept",
+        "drift --dry-run",
+        "drift --yes",
+        "status --json",
+        "status --output=status.txt",
+    ],
+)
+def test_flag_refuses_options_that_it_would_ignore(account: Account, command: str) -> None:
+    result = walk(tuple(command.split()))
+    assert result.status == 1
+    assert "--interactive cannot be combined with" in result.out
