@@ -164,11 +164,11 @@ class TestOffers:
         assert list_menus(result) == ["dsq", "dsq"]
         assert "A revert cannot restore this" in result.out
 
-    def test_failed_scan_has_only_details(self, account: Account, run_scanner: Scanner) -> None:
+    def test_failed_scan_is_named(self, account: Account, run_scanner: Scanner) -> None:
         account.deploy_queue()
         with pytest.raises(DriftwardenError):
             run_scanner(stack="Missing")
-        assert list_menus(walk(STATUS, "q")) == ["dsq"]
+        assert "1 stack(s) were not scanned" in walk(STATUS).out
 
     def test_other_account_is_not_written_to(self, watched: Account, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(Clients, "account_id", "999999999999")
