@@ -44,6 +44,8 @@ def build_inputs(context: ScanContext, state: StackState, rules: RecordedRules) 
         revision = state.origin.etag
         if file and not file.is_lost:
             recorded_rules = file.rules
+    if state.is_stabilizing:
+        revision = ""  # A resource that AWS is still changing gets its snapshot in a later scan.
 
     return ScanInputs(
         next_scan_within=timedelta(minutes=minutes),

@@ -328,6 +328,7 @@ class StackState:
         acceptances: By logical id. They are no part of `records`, so no reader or comparison can see them.
         acceptances_error: Why the acceptances could not be loaded.
         is_stable: False during a CloudFormation deploy, and after one that failed.
+        is_stabilizing: Whether a deploy in express mode ended so recently that AWS may still be applying it.
         failed_operation: Set if the stack has failed, or is nested in one that has.
         deployment_started_at: When CloudFormation's last stack operation started (ISO 8601).
         deployment_role: The role of that operation.
@@ -353,6 +354,7 @@ class StackState:
     acceptances_uri: str = ""
     tags: Mapping[str, str] = field(default_factory=dict)
     is_stable: bool = True
+    is_stabilizing: bool = False
     failed_operation: FailedOperation | None = None
     deployment_started_at: str = ""
     deployment_role: str = ""

@@ -27,6 +27,7 @@ _MODULE_ALIASES: Final = {
     "certificatemanager": "acm",
     "elasticloadbalancing": "elb",
     "elasticloadbalancingv2": "elbv2",
+    "elasticsearch": "opensearch",
     "kinesisfirehose": "firehose",
     "lambda": "lambda_",
     "opensearchservice": "opensearch",

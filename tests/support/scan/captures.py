@@ -32,6 +32,7 @@ from driftwarden.remediation.accept import build_entry
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -52,13 +53,16 @@ class ScannerMemory:
 
     def __init__(self) -> None:
         self.snapshot: ResourceSnapshot | None = None
+        self.saves_snapshots = False
         self._findings: list[TrackedFinding] = []
 
     def compare(self, scanner: ResourceScanner, result: ResourceScanResult) -> ResourceScanResult:
         """Return the result with the changes since the snapshot, and the findings that stay open."""
         hasher = create_hasher(lambda: b"key")
         checker = OpenFindingChecker(scanner, self._findings, hasher, "1")
-        differ = SnapshotDiffer(scanner=scanner, hasher=hasher, now=_NOW, findings=checker)
+        differ = SnapshotDiffer(
+            scanner=scanner, hasher=hasher, now=_NOW, findings=checker, saves_snapshots=self.saves_snapshots
+        )
         stored = {result.record.logical_id: self.snapshot} if self.snapshot else {}
         with patch("driftwarden.scan.snapshots.diff.verify_code", lambda _, results, *__: results):
             ((result, snapshot),) = differ.diff_all([result], stored)
@@ -102,6 +106,8 @@ class WatchedResource(ScannerMemory):
     ) -> None:
         super().__init__()
         self.record, self.is_stable = record, True
+        self.pending_values: Properties = {}
+        self.is_changing = self.is_stabilizing = False
         self.acceptances: tuple[Acceptance, ...] = ()
         self.trusted_accounts: list[str] = []
         self.differences: list[Difference] = []
@@ -156,6 +162,11 @@ class WatchedResource(ScannerMemory):
             ref=self._ref, findings=result.findings, resources=(resource,), policy=scanner.policy
         )
 
+    def _read(self, context: ReadContext) -> LiveResource:
+        context.pending_values = self.pending_values
+        context.is_changing = self.is_changing
+        return LiveResource(self.live)
+
     def scan(self, live: Properties | None = None, *, why: bool = False) -> list[str]:
         """Return the paths of the unsuppressed differences, after replacing the live properties if given."""
         self.live = self.live if live is None else live
@@ -168,6 +179,7 @@ class WatchedResource(ScannerMemory):
                 records=records,
                 origin=origin,
                 is_stable=self.is_stable,
+                is_stabilizing=self.is_stabilizing,
                 acceptances={self.record.logical_id: self.acceptances},
             ),
             access=_ACCESS,
@@ -181,7 +193,7 @@ class WatchedResource(ScannerMemory):
         )
         with patch.multiple(
             "driftwarden.scan.resource.scanner",
-            run_read=lambda _: LiveResource(self.live),
+            run_read=self._read,
             find_parent_type=lambda _: None,
             check_foreign_policies=lambda differences, *_: (differences, []),
         ):

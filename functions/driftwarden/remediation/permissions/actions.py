@@ -174,8 +174,9 @@ def _format_read_policy(actions_by_service: dict[str, list[str]]) -> str:
 def list_called_services() -> frozenset[str]:
     """Return the boto3 names of all services that declared types may call."""
     supplements = (spec.supplement for spec in list_types() if spec.supplement)
+    pending_readers = (spec.pending_reader for spec in list_types() if spec.pending)
     services: set[str] = set()
-    for spec in (*list_types(), *supplements, *_iter_child_specs(list_default_types())):
+    for spec in (*list_types(), *supplements, *pending_readers, *_iter_child_specs(list_default_types())):
         if spec.service:
             services.update(request.service or spec.service for request in _list_requests(spec))
     return frozenset(services)

@@ -2,7 +2,9 @@
 
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.versions import is_automatic_upgrade
@@ -40,6 +42,18 @@ ENDPOINT = ResourceType(
 
 REPLICATION_INSTANCE = ResourceType(
     name="AWS::DMS::ReplicationInstance",
+    pending=PendingValues(
+        call=Call(
+            "DescribeReplicationInstances",
+            {"Filters": [{"Name": "replication-instance-arn", "Values": ["{id}"]}]},
+            result_path="ReplicationInstances.0",
+            status_path="ReplicationInstanceStatus",
+            service="dms",
+        ),
+        fields=list_modified_fields(
+            "AllocatedStorage", "EngineVersion", "MultiAZ", "NetworkType", "ReplicationInstanceClass"
+        ),
+    ),
     deploy_inputs=("AllowMajorVersionUpgrade",),
     properties={
         "AutoMinorVersionUpgrade": Prop(default=True, evidence="CreateReplicationInstance reference"),

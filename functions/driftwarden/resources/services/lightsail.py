@@ -2,7 +2,9 @@
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.types import ResourceType
 
@@ -20,4 +22,19 @@ CERTIFICATE = ResourceType(
 INSTANCE = ResourceType(
     name="AWS::Lightsail::Instance",
     properties={"Networking.Ports": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
+)
+
+
+DATABASE = ResourceType(
+    name="AWS::Lightsail::Database",
+    pending=PendingValues(
+        call=Call(
+            "GetRelationalDatabase",
+            {"relationalDatabaseName": "{id}"},
+            result_path="relationalDatabase",
+            status_path="state",
+            service="lightsail",
+        ),
+        fields={"BackupRetention": "pendingModifiedValues.backupRetentionEnabled"},
+    ),
 )

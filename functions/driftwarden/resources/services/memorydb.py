@@ -2,7 +2,9 @@
 
 from driftwarden.resources.services.elasticache.user import normalize_access_string
 from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.pending import PendingValues, build_list_change
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -20,10 +22,27 @@ USER = ResourceType(
 
 CLUSTER = ResourceType(
     name="AWS::MemoryDB::Cluster",
+    pending=PendingValues(
+        call=Call("DescribeClusters", {"ClusterName": "{id}"}, result_path="Clusters.0", service="memorydb"),
+        fields={"ACLName": "PendingUpdates.ACLs.ACLToApply"},
+    ),
     restore="memorydb:CreateCluster, if a snapshot exists",
     properties={
         "AutoMinorVersionUpgrade": Prop(initial_value=True, evidence=RECORDED),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
     },
     update_handler=UpdateHandler(reset_values={"AutoMinorVersionUpgrade": True}, evidence=LIVE_REVERT),
+)
+
+
+ACL = ResourceType(
+    name="AWS::MemoryDB::ACL",
+    pending=PendingValues(
+        call=Call("DescribeACLs", {"ACLName": "{id}"}, result_path="ACLs.0", service="memorydb"),
+        fields={
+            "UserNames": build_list_change(
+                "UserNames", "PendingChanges.UserNamesToAdd", "PendingChanges.UserNamesToRemove"
+            )
+        },
+    ),
 )

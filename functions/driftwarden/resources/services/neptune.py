@@ -1,7 +1,7 @@
 """Amazon Neptune."""
 
 from driftwarden.resources.services.rds import global_cluster
-from driftwarden.resources.services.rds.common import ROLES, build_subnet_group_type
+from driftwarden.resources.services.rds.common import PENDING_LOG_EXPORTS, ROLES, build_subnet_group_type
 from driftwarden.resources.services.rds.docdb_neptune import (
     MODIFY_CLUSTER,
     MODIFY_INSTANCE,
@@ -11,6 +11,7 @@ from driftwarden.resources.services.rds.docdb_neptune import (
 from driftwarden.resources.services.rds.modify import UNSET_REFUSAL
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.converters import drop_empty_result, pick
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import SCHEMA_DEFAULT
 from driftwarden.resources.spec.types import ResourceType
@@ -51,6 +52,17 @@ DB_CLUSTER = build_cluster_type(
             refuse=UNSET_REFUSAL,
         ),
     },
+    PendingValues(
+        fields={
+            **list_modified_fields(
+                "BackupRetentionPeriod",
+                "EngineVersion",
+                "NetworkType",
+                IamAuthEnabled="IAMDatabaseAuthenticationEnabled",
+            ),
+            **PENDING_LOG_EXPORTS,
+        }
+    ),
 )
 
 GLOBAL_CLUSTER = global_cluster.build_global_cluster_type("AWS::Neptune::GlobalCluster")

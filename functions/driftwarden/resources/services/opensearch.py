@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.resources.spec.converters import json_document
+from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.sources import LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
@@ -14,8 +20,36 @@ def _drop_legacy_option(model: Model, _: Properties) -> None:
     drop_fields(model.get("AdvancedOptions", {}), "override_main_response_version")
 
 
+def _list_modifying_properties(domain: Any) -> dict[str, Any]:
+    """Return the pending values. Their names are dotted property paths (CreateDomain reference, example)."""
+    values = {}
+    for item in get_list(domain, "ModifyingProperties"):
+        text = item.get("PendingValue")
+        if text and item.get("ValueType") == "STRINGIFIED_JSON":
+            values[item["Name"]] = json_document(text)
+        elif text:
+            values[item["Name"]] = text
+    return values
+
+
+def _build_pending_values(service: str, operation: str) -> PendingValues:
+    call = Call(
+        operation,
+        {"DomainName": "{id}"},
+        result_path="DomainStatus",
+        status_path="DomainProcessingStatus",
+        service=service,
+    )
+    return PendingValues(call=call, fields={}, list_values=_list_modifying_properties)
+
+
+ELASTICSEARCH_DOMAIN = ResourceType(
+    name="AWS::Elasticsearch::Domain", pending=_build_pending_values("es", "DescribeElasticsearchDomain")
+)
+
 DOMAIN = ResourceType(
     name="AWS::OpenSearchService::Domain",
+    pending=_build_pending_values("opensearch", "DescribeDomain"),
     deploy_inputs=("SkipShardMigrationWait",),
     attributes={"Arn": build_arn_template("es", "domain/{id}"), "DomainArn": "{attrs.Arn}"},
     properties={

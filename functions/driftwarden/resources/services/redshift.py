@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
 from driftwarden.resources.spec.sources import RECORDED, SCHEMA_DESCRIPTION
@@ -49,6 +52,14 @@ def _can_change_zone(value: ControlledValue) -> bool:
     return bool(get_setting(value.record, "AvailabilityZoneRelocationStatus") == "enabled")
 
 
+def _get_pending_encryption(cluster: Any) -> Any:
+    """The type is `KMS` or `None` (PendingModifiedValues reference)."""
+    kind = get_path(cluster, "PendingModifiedValues.EncryptionType")
+    if kind is ABSENT:
+        return ABSENT
+    return kind.lower() != "none"
+
+
 # Source: ModifyCluster reference.
 _REBOOT = FollowUp(
     "static parameters keep their old values until a reboot, which is an outage",
@@ -58,6 +69,27 @@ _REBOOT = FollowUp(
 
 CLUSTER = ResourceType(
     name="AWS::Redshift::Cluster",
+    pending=PendingValues(
+        call=Call(
+            "DescribeClusters",
+            {"ClusterIdentifier": "{id}"},
+            result_path="Clusters.0",
+            status_path="ClusterStatus",
+            service="redshift",
+        ),
+        fields={
+            **list_modified_fields(
+                "AutomatedSnapshotRetentionPeriod",
+                "ClusterVersion",
+                "EnhancedVpcRouting",
+                "MaintenanceTrackName",
+                "NodeType",
+                "NumberOfNodes",
+                "PubliclyAccessible",
+            ),
+            "Encrypted": _get_pending_encryption,
+        },
+    ),
     deploy_inputs=("ResourceAction", "RevisionTarget", "RotateEncryptionKey", "SnapshotCopyManual"),
     restore="redshift:RestoreFromClusterSnapshot, if a snapshot exists",
     properties={

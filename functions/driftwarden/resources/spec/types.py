@@ -32,6 +32,7 @@ from driftwarden.resources.spec.expansion import DefinedChildren, Expansion
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern
 from driftwarden.resources.spec.logged_values import LoggedValue
+from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -68,6 +69,7 @@ class ResourceType:
         batches: Requests that read many resources of this type.
         custom_reader: Reads all properties, for types that `calls` cannot describe.
         supplement: For a type that Cloud Control reads, a reader of properties that it does not return.
+        pending: Where the service reports the changes that it has not applied yet.
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.
@@ -139,6 +141,7 @@ class ResourceType:
     batches: tuple[BatchRead, ...] = ()
     custom_reader: Callable[[ResourceRead], Mapping[str, Any]] | None = None
     supplement: ResourceType | None = None
+    pending: PendingValues | None = None
     cloud_control_if: tuple[str, ...] = ()
     not_found_codes: tuple[str, ...] = ()
     optional_read: str = ""
@@ -212,6 +215,13 @@ class ResourceType:
     def has_reader(self) -> bool:
         """Whether the type is read through its service API instead of Cloud Control."""
         return bool(self.calls or self.custom_reader)
+
+    @property
+    def pending_reader(self) -> ResourceType:
+        """The reader of the `pending` values of a resource that Cloud Control reads."""
+        if self.pending and self.pending.call:
+            return ResourceType(name=self.name, service=self.pending.call.service, calls=(self.pending.call,))
+        return self
 
     @property
     def readable_properties(self) -> dict[str, Prop]:

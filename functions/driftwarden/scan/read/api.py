@@ -29,6 +29,7 @@ from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.read.cloud_control import read_with_cloud_control
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.engine import read_declared_type
+from driftwarden.scan.read.pending import read_pending_changes
 from driftwarden.scan.read.quotas import RateLimiter
 
 log = logging.getLogger(__name__)
@@ -116,6 +117,8 @@ def _run_reader(context: ReadContext) -> ReadResult:
             result = read_with_cloud_control(context)
         else:
             result = read_declared_type(context)
+        if isinstance(result, LiveResource):
+            read_pending_changes(context, result.properties)
         return _add_defined_children(result, context)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
         return _describe_reader_error(context, error)

@@ -40,6 +40,8 @@ class ReadContext:
         prefetch_cache: Responses from batch calls, if any.
         allows_partial_read: Whether a denied sub-call only makes its properties UNKNOWN.
         denials: The error message for each property that is UNKNOWN for that reason.
+        pending_values: The values that AWS has accepted but not applied, by dotted property path.
+        is_changing: Whether the resource's status says that AWS is still creating or updating it.
     """
 
     def __init__(
@@ -68,6 +70,8 @@ class ReadContext:
         self.skipped_targets: frozenset[str] = frozenset()
         self.allows_partial_read = False
         self.denials: dict[str, str] = {}
+        self.pending_values: Mapping[str, Any] = {}
+        self.is_changing = False
         self._sender = CallSender(spec, access)
 
     @property

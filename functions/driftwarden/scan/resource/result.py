@@ -36,6 +36,7 @@ class ResourceScanResult:
     Attributes:
         record: The resource's state, with the expected values as its baseline (see `expected.py`).
         findings: The redacted `differences`, in the same order.
+        pending_differences: The differences that end when AWS applies its pending values (see `pending.py`).
         copies: For a policy with several targets, the result of comparing each copy, by target.
         duplicate_paths: The lists that differ only by children which are also reported as additions.
         used_prefetch: Whether the result relies on prefetched or inferred responses.
@@ -54,6 +55,7 @@ class ResourceScanResult:
     resource: ResourceResult
     differences: tuple[Difference, ...] = ()
     findings: tuple[Finding, ...] = ()
+    pending_differences: tuple[Difference, ...] = field(default=(), repr=False)
     resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
     live: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)

@@ -52,6 +52,7 @@ from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confir
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
 from driftwarden.scan.resource.foreign_policies import check_foreign_policies
+from driftwarden.scan.resource.pending import exclude_pending
 from driftwarden.scan.resource.policy_copies import merge_copies
 from driftwarden.scan.resource.result import (
     ResourceScanResult,
@@ -267,7 +268,7 @@ class ResourceScanner:
         unread += [gap for gap in dropped if not is_within(gap.path, (other.path for other in unread))]
         if self.policy.undeclared == "ignore":
             differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
-        return ResourceScanResult(
+        result = ResourceScanResult(
             record=expected.record,
             resource=summarize_coverage(record, expected.baseline, compared.live, read_context, unread),
             differences=tuple(differences),
@@ -278,6 +279,7 @@ class ResourceScanner:
             decisions=compared.decisions,
             code_hash=read_context.get("main.CodeSha256", ""),
         )
+        return exclude_pending(result, expected, self.context)
 
     def _compare(self, expected: ExpectedState, live: Properties, read_context: ReadContext) -> _Comparison:
         """Compare, and do it again if a field differs only because botocore cannot read it."""

@@ -34,6 +34,7 @@ from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedV
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.outdated_values import mark_outdated_values
+from driftwarden.scan.snapshots.pending import PendingDeploy, is_stabilizing
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
 from driftwarden.scan.snapshots.updates import forget_values, record_code, record_ended_acceptances
@@ -88,6 +89,7 @@ class SnapshotDiffer:
             return self._diff_unread(result, stored)
         record = self.scanner.state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
+        stored = self._follow_pending(result, stored).adopt_applied(result)
         expected = ExpectedValuesBuilder(self.scanner, self.findings, self.now).build(result, stored, encoder)
 
         comparison = ReadComparison(result, expected, self.scanner, self.findings)
@@ -99,7 +101,7 @@ class SnapshotDiffer:
 
         earlier = _get_deployment(stored)
         compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
-        if not self._is_deployed_as_declared(record):
+        if not self._is_deployed_as_declared(record) or is_stabilizing(result, self.scanner):
             # The deploy is running or has failed, so these values must not become expected.
             return ResourceDiff(compared.result, stored or create_snapshot(self.now))
 
@@ -134,6 +136,11 @@ class SnapshotDiffer:
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
     ) -> ResourceDiff:
         """Check the open findings, and complete `snapshot`, which `diff` built to succeed `stored`."""
+        if snapshot and result.resolved_baseline:
+            pending = self._follow_pending(result, stored)
+            result = pending.separate_edits(result, self.now)
+            snapshot = snapshot.model_copy(update={"pending": pending.select_deployed(result)})
+
         open_paths = self.findings.list_open_paths(result)
         without_failure_effects = exclude_failure_effects(self.scanner, result, stored, open_paths)
         checked, retained_paths = self.findings.check(without_failure_effects)
@@ -167,6 +174,16 @@ class SnapshotDiffer:
             digests = digest_correct_values(result, encoder, self.scanner.context)
             snapshot = snapshot.model_copy(update={"correct_values": digests})
         return snapshot
+
+    def _follow_pending(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> PendingDeploy:
+        assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
+        record = self.scanner.state.records[result.record.logical_id]
+        return PendingDeploy(
+            scanner=self.scanner,
+            encoder=ValueEncoder(record, result.resolved_baseline, self.hasher),
+            stored=stored,
+            open_paths=self.findings.list_open_paths(result),
+        )
 
     @cached_property
     def _side_effect_filter(self) -> SideEffectFilter:

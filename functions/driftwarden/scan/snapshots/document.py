@@ -130,6 +130,7 @@ class ResourceSnapshot(ExtensibleModel):
         foreign_policies: The hashes of other stacks' policies (see `hidden_policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
         correct_values: Digests of the live values without a finding (see `correct_values.py`), if recorded.
+        pending: The values that a deploy set and AWS has not applied yet, by property (see `pending.py`).
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
@@ -141,6 +142,7 @@ class ResourceSnapshot(ExtensibleModel):
     foreign_policies: dict[str, ForeignPolicySnapshot] = Field(default={})
     stack_tags: tuple[tuple[str, str], ...] = ()
     correct_values: dict[str, str] | None = None
+    pending: dict[str, Any] = Field(default={})
 
 
 class StackSnapshot(VersionedModel):

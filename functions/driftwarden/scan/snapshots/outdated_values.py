@@ -43,7 +43,7 @@ def mark_outdated_values(
 
     paths = []
     for item in result.differences:
-        if item.suppression or not _was_correct(item, result, stored.correct_values):
+        if item.suppression or not was_correct(item, result, stored.correct_values):
             continue
         if not _is_applied(record, str(item.path[0]), deployment):
             paths.append(item.path)
@@ -80,7 +80,7 @@ def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport
     return replace(report, findings=findings, resources=resources)
 
 
-def _was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
+def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
     """Return whether the last stable scan recorded a difference's live value, or its absence, as correct."""
     name = str(item.path[0])
     digests = correct.get(build_property_key(name))

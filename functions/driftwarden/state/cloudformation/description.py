@@ -95,6 +95,11 @@ class StackDescription:
         return is_stable_status(self.status)
 
     @property
+    def is_express(self) -> bool:
+        """Whether the last operation did not wait for its resources (DeploymentConfig reference)."""
+        return bool(self.item.get("DeploymentConfig", {}).get("Mode") == "EXPRESS")
+
+    @property
     def is_own(self) -> bool:
         """Whether the stack is part of a Driftwarden deployment."""
         return is_own_stack(self.item.get("Description", ""), self.outputs)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from driftwarden.aws.clients import Clients
@@ -38,6 +39,8 @@ from driftwarden.state.selection import select_stacks
 from driftwarden.state.source import StackSource
 
 _MAX_LOAD_ATTEMPTS: Final = 3
+_MAX_STABILIZATION: Final = timedelta(hours=1)
+"""How long a deploy in express mode can explain that AWS is still changing a resource."""
 
 
 class CloudFormationSource(StackSource):
@@ -207,6 +210,7 @@ class CloudFormationSource(StackSource):
         parent = None
         if stack is not root:
             parent = replace(ref, name=ref.lineage[1])
+        is_express = any(member.is_express for member in lineage)
         return StackState(
             ref=ref,
             version=0,
@@ -217,6 +221,7 @@ class CloudFormationSource(StackSource):
             iter_versions=lambda name: self.get_catalog(ref.region).get_contents(stack).iter_versions(name),
             tags=stack.tags,
             is_stable=all(member.is_stable for member in lineage),
+            is_stabilizing=is_express and datetime.now(UTC) - finished < _MAX_STABILIZATION,
             failed_operation=failed_operation,
             deployment_started_at=format_timestamp(stack.updated_at),
             deployment_role=stack.item.get("RoleARN", ""),

@@ -11,9 +11,11 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.resources.spec.sources import (
     LIVE_REVERT,
@@ -37,6 +39,19 @@ def _get_active_topic(configuration: dict[str, Any]) -> Any:
     if inactive:
         return ABSENT
     return configuration.get("TopicArn", ABSENT)
+
+
+_LOG_DELIVERY: Final = pick("DestinationDetails", "DestinationType", "LogFormat", "LogType")
+
+
+def get_pending_log_delivery(cache: Any) -> Any:
+    """Return the log deliveries of a cluster or group with their pending changes, or ABSENT without any."""
+    changes = get_list(cache, "PendingModifiedValues.LogDeliveryConfigurations")
+    if not changes:
+        return ABSENT
+    by_type = {item["LogType"]: item for item in (*get_list(cache, "LogDeliveryConfigurations"), *changes)}
+    # A change without a destination disables the log.
+    return [_LOG_DELIVERY(item) for item in by_type.values() if item.get("DestinationType")]
 
 
 _TAG_WRITES: Final = TagWrite("AddTagsToResource", "RemoveTagsFromResource", _BY_ARN)
@@ -86,6 +101,14 @@ PARAMETER_GROUP = ResourceType(name="AWS::ElastiCache::ParameterGroup", follow_u
 
 CACHE_CLUSTER = ResourceType(
     name="AWS::ElastiCache::CacheCluster",
+    pending=PendingValues(
+        fields={
+            **list_modified_fields(
+                "CacheNodeType", "EngineVersion", "NumCacheNodes", "TransitEncryptionEnabled"
+            ),
+            "LogDeliveryConfigurations": get_pending_log_delivery,
+        }
+    ),
     deploy_inputs=("AZMode", "SnapshotArns", "SnapshotName"),
     follow_up=REBOOT,
     restore="elasticache:CreateCacheCluster, if a snapshot exists",
@@ -124,9 +147,7 @@ CACHE_CLUSTER = ResourceType(
         ),
         "IpDiscovery": Prop(write=_MODIFY),
         "LogDeliveryConfigurations": Prop(
-            drop_empty_result(
-                map_items(pick("DestinationDetails", "DestinationType", "LogFormat", "LogType"))
-            ),
+            drop_empty_result(map_items(_LOG_DELIVERY)),
             kind=KeyedList(("LogType",)),
             evidence=RECORDED,
         ),

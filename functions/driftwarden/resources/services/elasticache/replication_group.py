@@ -9,9 +9,12 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
 from driftwarden.resources.services.elasticache.cluster import (
     REBOOT,
+    get_pending_log_delivery,
 )
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
+from driftwarden.resources.spec.pending import PendingValues, build_list_change, list_modified_fields
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.sources import (
@@ -75,6 +78,33 @@ def _has_same_members(value: ControlledValue) -> bool:
     return all(any(old.items() <= new.items() for new in after) for old in before)
 
 
+def _get_pending_failover(group: Any) -> Any:
+    status = get_path(group, "PendingModifiedValues.AutomaticFailoverStatus")
+    return {"enabled": True, "disabled": False}.get(status, ABSENT)
+
+
+_PENDING: Final = PendingValues(
+    call=Call(
+        "DescribeReplicationGroups",
+        {"ReplicationGroupId": "{id}"},
+        result_path="ReplicationGroups.0",
+        status_path="Status",
+        service="elasticache",
+    ),
+    fields={
+        **list_modified_fields(
+            "ClusterMode", "PrimaryClusterId", "TransitEncryptionEnabled", "TransitEncryptionMode"
+        ),
+        "AutomaticFailoverEnabled": _get_pending_failover,
+        "LogDeliveryConfigurations": get_pending_log_delivery,
+        "UserGroupIds": build_list_change(
+            "UserGroupIds",
+            "PendingModifiedValues.UserGroups.UserGroupIdsToAdd",
+            "PendingModifiedValues.UserGroups.UserGroupIdsToRemove",
+        ),
+    },
+)
+
 GLOBAL_REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::GlobalReplicationGroup",
     properties={
@@ -86,6 +116,7 @@ GLOBAL_REPLICATION_GROUP = ResourceType(
 
 REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::ReplicationGroup",
+    pending=_PENDING,
     follow_up=REBOOT,
     restore="elasticache:CreateReplicationGroup, if a snapshot exists",
     properties={

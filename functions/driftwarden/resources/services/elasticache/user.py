@@ -1,11 +1,13 @@
-"""ElastiCache users."""
+"""ElastiCache users and user groups."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
+from driftwarden.resources.spec.pending import PendingValues, build_list_change
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import (
     RECORDED,
 )
@@ -37,5 +39,20 @@ USER = ResourceType(
     update_handler=UpdateHandler(
         not_resent=("AuthenticationMode", "NoPasswordRequired"),
         evidence="ModifyUser reference: they set how the user authenticates; inferred for the handler",
+    ),
+)
+
+
+USER_GROUP = ResourceType(
+    name="AWS::ElastiCache::UserGroup",
+    pending=PendingValues(
+        call=Call(
+            "DescribeUserGroups", {"UserGroupId": "{id}"}, result_path="UserGroups.0", service="elasticache"
+        ),
+        fields={
+            "UserIds": build_list_change(
+                "UserIds", "PendingChanges.UserIdsToAdd", "PendingChanges.UserIdsToRemove"
+            )
+        },
     ),
 )

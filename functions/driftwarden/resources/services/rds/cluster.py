@@ -13,6 +13,7 @@ from driftwarden.resources.spec.children import Child, ChildCollection, ChildRea
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
@@ -91,6 +92,19 @@ _CLUSTER_CHILDREN = (
 
 DB_CLUSTER = ParentType(
     name="AWS::RDS::DBCluster",
+    pending=PendingValues(
+        fields={
+            **list_modified_fields(
+                "AllocatedStorage",
+                "BackupRetentionPeriod",
+                "EngineVersion",
+                "Iops",
+                "StorageType",
+                EnableIAMDatabaseAuthentication="IAMDatabaseAuthenticationEnabled",
+            ),
+            **common.PENDING_LOG_EXPORTS,
+        }
+    ),
     deploy_inputs=(*common.RESTORE_INPUTS, "DeleteAutomatedBackups", "SourceRegion"),
     immutable=("MasterUsername",),
     attributes={

@@ -9,6 +9,7 @@ from driftwarden.resources.spec import tagging_api
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
+from driftwarden.resources.spec.pending import build_list_change
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import TERRAFORM
@@ -43,6 +44,14 @@ def _convert_managed_secret(secret: Any) -> Any:
 
 MANAGED_PASSWORD: Final = Prop(_convert_managed_secret, response_path="MasterUserSecret")
 """True if the response includes a Secrets Manager secret for the master password."""
+
+PENDING_LOG_EXPORTS: Final = {
+    "EnableCloudwatchLogsExports": build_list_change(
+        "EnabledCloudwatchLogsExports",
+        "PendingModifiedValues.PendingCloudwatchLogsExports.LogTypesToEnable",
+        "PendingModifiedValues.PendingCloudwatchLogsExports.LogTypesToDisable",
+    )
+}
 
 RESTORE_INPUTS: Final = (
     "RestoreToTime",

@@ -10,6 +10,7 @@ from driftwarden.resources.services.rds import cluster_members, common, maintena
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.sources import UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch
@@ -39,6 +40,8 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
     "PreferredMaintenanceWindow": Prop(write=MODIFY_INSTANCE, refuse=modify.UNSET_REFUSAL),
 }
 """Shared instance properties. Most other settings belong to the cluster."""
+
+_PENDING_IN_INSTANCE: Final = ("CACertificateIdentifier", "DBInstanceClass", "DBSubnetGroupName")
 
 _CLUSTER: Final[Mapping[str, Prop]] = {
     "AvailabilityZones": common.CLUSTER_ZONES,
@@ -97,12 +100,14 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
         properties: Additions to and overrides of the shared properties.
     """
     tags = common.build_tag_writes("DBInstanceArn")
+    pending_names = [item for item in _PENDING_IN_INSTANCE if item in _INSTANCE or item in properties]
     return ResourceType(
         name=name,
         service=service,
         not_found_codes=common.INSTANCE_NOT_FOUND,
         deploy_inputs=("AllowMajorVersionUpgrade", "CertificateRotationRestart", "DBSnapshotIdentifier"),
         calls=common.build_instance_calls(),
+        pending=PendingValues(fields=list_modified_fields(*pending_names)),
         batches=(
             common.INSTANCES_BATCH,
             build_tag_batch("ListTagsForResource", build_arn_template("rds", "db:{id}"), "TagList"),
@@ -116,13 +121,16 @@ def build_instance_type(name: str, service: str, properties: Mapping[str, Prop])
     )
 
 
-def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) -> ResourceType:
+def build_cluster_type(
+    name: str, service: str, properties: Mapping[str, Prop], pending: PendingValues | None = None
+) -> ResourceType:
     """Build a DB cluster type from the shared properties and the service-specific `properties`.
 
     Args:
         name: CloudFormation type name.
         service: boto3 service name.
         properties: Additions to and overrides of the shared properties.
+        pending: Where the service reports pending values. DocumentDB reports none for a cluster.
     """
     tags = common.build_tag_writes("DBClusterArn")
     return ResourceType(
@@ -132,6 +140,7 @@ def build_cluster_type(name: str, service: str, properties: Mapping[str, Prop]) 
         not_found_codes=common.CLUSTER_NOT_FOUND,
         deploy_inputs=(*common.RESTORE_INPUTS, "RotateMasterUserPassword"),
         calls=common.build_cluster_calls(),
+        pending=pending,
         uncaptured=("AssociatedRoles", "EnableCloudwatchLogsExports"),
         batches=(
             common.CLUSTERS_BATCH,

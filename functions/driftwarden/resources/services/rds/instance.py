@@ -28,8 +28,10 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
 )
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
 from driftwarden.resources.spec.sources import BUG_REPORT, SCHEMA_DEFAULT, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -77,6 +79,17 @@ _TAGS: Final = common.build_tag_writes("DBInstanceArn")
 _VOLUME: Final = pick(
     "AllocatedStorage", "MaxAllocatedStorage", "StorageThroughput", "StorageType", "VolumeName", Iops="IOPS"
 )
+
+
+def _get_pending_volumes(instance: Any) -> Any:
+    """Return the additional volumes with their pending changes, or ABSENT if they have none."""
+    changes = get_list(instance, "PendingModifiedValues.AdditionalStorageVolumes")
+    if not changes:
+        return ABSENT
+    volumes: dict[str, dict[str, Any]] = {}
+    for volume in (*get_list(instance, "AdditionalStorageVolumes"), *changes):
+        volumes.setdefault(volume["VolumeName"], {}).update(_VOLUME(volume))
+    return list(volumes.values())
 
 
 def _get_storage_autoscaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
@@ -268,8 +281,34 @@ _PROPERTIES: Final = {
     ),
 }
 
+_PENDING: Final = PendingValues(
+    fields={
+        **list_modified_fields(
+            "AllocatedStorage",
+            "BackupRetentionPeriod",
+            "CACertificateIdentifier",
+            "DBInstanceClass",
+            "DBSubnetGroupName",
+            "DedicatedLogVolume",
+            "Engine",
+            "EngineVersion",
+            "Iops",
+            "LicenseModel",
+            "MultiAZ",
+            "Port",
+            "ProcessorFeatures",
+            "StorageThroughput",
+            "StorageType",
+            EnableIAMDatabaseAuthentication="IAMDatabaseAuthenticationEnabled",
+        ),
+        **common.PENDING_LOG_EXPORTS,
+        "AdditionalStorageVolumes": _get_pending_volumes,
+    }
+)
+
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
+    pending=_PENDING,
     deploy_inputs=(
         "AllowMajorVersionUpgrade",
         "ApplyImmediately",

@@ -1,0 +1,170 @@
+"""Follows a deploy that AWS applies after the stack operation has ended.
+
+Suppose that a deploy upgrades a database's engine in the next maintenance window:
+
+1. Until then, the old version is no drift (`scan/resource/pending.py`), unless it is an edit.
+2. The snapshot records the pending version.
+3. When AWS applies it, the default parameter group changes too. The snapshot then expects the new group.
+
+In express mode, CloudFormation does not wait for any resource (user guide, "Deploy stacks faster with express
+mode"). Most services report no pending values, so the resource's status shows that AWS is still at work.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from driftwarden.compare.canonical.scalars import stringify_scalar
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Suppression, SuppressionKind
+from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
+from driftwarden.findings.model import EVENT_HISTORY_LAG
+from driftwarden.resources.registry import get_declaration
+from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.pending import apply_pending_values
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.capture import is_captured_by_scanner, read_capture
+from driftwarden.scan.snapshots.correct_values import sort_lists
+from driftwarden.scan.snapshots.deployments import describe_deployment
+from driftwarden.scan.snapshots.document import ResourceSnapshot
+from driftwarden.scan.snapshots.outdated_values import has_digest, was_correct
+from driftwarden.scan.snapshots.template_change import TemplateChange
+from driftwarden.secrets.digests import digest_value
+
+
+def is_stabilizing(result: ResourceScanResult, scanner: ResourceScanner) -> bool:
+    """Return whether AWS is still creating or updating a resource after a recent deploy in express mode."""
+    return (
+        scanner.state.is_stabilizing and result.read_context is not None and result.read_context.is_changing
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class PendingDeploy:
+    """The pending changes of the resource `encoder.record`, which was read.
+
+    Attributes:
+        stored: Its snapshot from the last scan.
+        open_paths: The paths of its open findings.
+    """
+
+    scanner: ResourceScanner
+    encoder: ValueEncoder
+    stored: ResourceSnapshot | None
+    open_paths: Sequence[Path]
+
+    def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:
+        """Return the stored snapshot, which expects the values that AWS has applied since the last scan."""
+        snapshot = self.stored
+        if snapshot is None:
+            return None
+        applied = {name for name, value in snapshot.pending.items() if self._is_live(result, name, value)}
+        if spec := get_declaration(result.record.resource_type):
+            applied |= {name for name, sources in spec.derived_from.items() if applied.intersection(sources)}
+        for name in sorted(applied):
+            if not overlaps((name,), self.open_paths):
+                snapshot = self._expect_live_value(snapshot, result, name)
+        return snapshot
+
+    def separate_edits(self, result: ResourceScanResult, now: str) -> ResourceScanResult:
+        """Report the edits among the pending differences, and suppress what an express deploy explains."""
+        edits = [item for item in result.pending_differences if self._is_edit(result, item)]
+        suppression = Suppression(
+            kind=SuppressionKind.OTHER_STACK,
+            reason="value that AWS is still changing after a deploy in express mode",
+            recheck_at=shift_timestamp(now, EVENT_HISTORY_LAG),
+        )
+        differences = []
+        for item in result.differences:
+            if self._awaits_stabilization(result, item):
+                differences.append(replace(item, suppression=suppression))
+            else:
+                differences.append(item)
+        return replace(result, differences=(*differences, *edits))
+
+    def select_deployed(self, result: ResourceScanResult) -> dict[str, Any]:
+        """Return the `ResourceSnapshot.pending` values: those that a deploy set, and not a person."""
+        deployed = {}
+        for name, value in apply_pending_values(result).items():
+            encoded = self._encode(name, value)
+            is_known = self.stored is not None and self.stored.pending.get(name) == encoded
+            if is_known or self._may_be_deployed(result, name):
+                deployed[name] = encoded
+        return deployed
+
+    def _is_edit(self, result: ResourceScanResult, item: Difference) -> bool:
+        """Return whether someone changed the live value, although the expected one is pending."""
+        if overlaps(item.path, self.open_paths):
+            return True
+        name = str(item.path[0])
+        if self.stored is None or not has_digest(self.stored, name) or self._was_correct(result, item):
+            return False
+        # One deploy can have applied the live value, before another one scheduled the pending value.
+        return not self._may_be_deployed(result, name) or self._is_critical(result, item)
+
+    def _awaits_stabilization(self, result: ResourceScanResult, item: Difference) -> bool:
+        """Return whether a difference is the value from before an express deploy, or a step of a creation."""
+        if item.suppression or overlaps(item.path, self.open_paths):
+            return False
+        # With a pending value, it is known what the resource will have.
+        if not is_stabilizing(result, self.scanner) or item.path[0] in apply_pending_values(result):
+            return False
+        if self.stored is None or self.stored.deployment is None:
+            return not self._is_critical(result, item)
+        return self._was_correct(result, item)
+
+    def _may_be_deployed(self, result: ResourceScanResult, name: str) -> bool:
+        """Return whether a deploy since the last scan can have changed a property."""
+        if self.stored is None or self.stored.deployment is None:
+            return True
+        old = self.stored.deployment
+        new = describe_deployment(self.encoder, self.scanner.state.origin, {})
+        is_hidden = overlaps((name,), result.resource.unknown_paths)
+        if old.identity != new.identity or (is_hidden and old.deployed_at != new.deployed_at):
+            return True
+        return name in TemplateChange(result.record.resource_type, old, new).changed_properties
+
+    def _expect_live_value(
+        self, snapshot: ResourceSnapshot, result: ResourceScanResult, name: str
+    ) -> ResourceSnapshot:
+        """Return a snapshot that expects a property's live value, unless that is critical."""
+        record = self.encoder.record
+        path = (name,)
+        deployment = snapshot.deployment
+        live = get_value(result.live, path)
+        if deployment is None or self._is_critical(result, Difference(path=path, live=live)):
+            return snapshot
+
+        observed = deployment.observed
+        absorbed_paths = deployment.absorbed_paths
+        if is_captured_by_scanner(record, path):
+            undeclared = read_capture(result, record).get(name, ABSENT)
+            observed = replace_value(observed, path, self.encoder.encode_value(path, undeclared))
+        elif name not in record.properties:  # cdkd's capture has the earlier value, so override it.
+            observed = replace_value(observed, path, self.encoder.encode_value(path, live))
+            absorbed_paths = tuple(dict.fromkeys((*absorbed_paths, path)))
+        deployment = deployment.model_copy(update={"observed": observed, "absorbed_paths": absorbed_paths})
+        # Without its hash, a hidden value is recorded again.
+        unresolved = {key: item for key, item in snapshot.unresolved.items() if key != digest_value(path)}
+        return snapshot.model_copy(update={"deployment": deployment, "unresolved": unresolved})
+
+    def _is_live(self, result: ResourceScanResult, name: str, encoded: Any) -> bool:
+        return bool(self._encode(name, get_value(result.live, (name,))) == encoded)
+
+    def _encode(self, name: str, value: Any) -> Any:
+        """Return the stored form of a value. A pending and a live one can differ in type and order."""
+        return self.encoder.encode_value((name,), sort_lists(map_leaves(value, stringify_scalar)))
+
+    def _was_correct(self, result: ResourceScanResult, item: Difference) -> bool:
+        if self.stored is None or self.stored.correct_values is None:
+            return False
+        return was_correct(item, result, self.stored.correct_values)
+
+    def _is_critical(self, result: ResourceScanResult, item: Difference) -> bool:
+        return DifferenceRater(self.scanner).is_critical(result, item)
