@@ -98,7 +98,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
     review = _build_stored_review(environment, content)
     review["reason"] = stack.redactor.redact_text(request.reason)
-    return {**response, "review": review, **find_next_run(plan.plan_id, environment)}
+    return {**response, "review": review, **find_next_run(stack.ref.name, plan.plan_id, environment)}
 
 
 def _resolve_scope(request: RevertRequest | FindingsRequest, scan: StackScanDetails) -> PlanScope:

@@ -14,8 +14,8 @@ from driftwarden.core.errors import ApprovalExpired, UnknownPlan, UnverifiedInvo
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import ApprovalRequest, Decision
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
-from driftwarden.gate.keys import build_run_name
 from driftwarden.gate.rules import DecisionRequest, build_already_decided_error, build_decision
+from driftwarden.gate.run_names import PlanReference, list_run_names
 from record_decision.inputs import CancellationInput, DecisionInput
 from record_decision.storage import load_decision, store_decision
 from record_decision.task_token import resume_execution
@@ -70,6 +70,7 @@ def _process_decision(
         AlreadyDecided: Another caller's decision was stored first. That is no error if it is the same
             decision and this call delivered it.
         ApprovalExpired: The run no longer waits, or started after the caller.
+        UnknownPlan: The request names no plan with a run, or another run than the latest.
         UnverifiedInvocationError: The stored decision is forged, and the run no longer waits.
     """
     audit_store = environment.audit_store
@@ -82,6 +83,7 @@ def _process_decision(
         )
 
     approval = approval_requests[0]
+    PlanReference.parse(request.plan_id).require_latest(approval.stack, plan_id, approval.number)
     existing = load_decision(plan_id, approval, run, environment)
     if existing.decision and not existing.forgery_error:
         stored = existing.decision
@@ -136,7 +138,8 @@ def _find_latest_run(
     """Return the approval requests and the execution of the newest run that `revert` started."""
     arn_prefix = environment.run_arn.replace(":stateMachine:", ":execution:")
     for newest in approval_requests:
-        if newest.execution != f"{arn_prefix}:{build_run_name(newest.plan_id, newest.number)}":
+        names = list_run_names(newest.stack, newest.plan_id, newest.number)
+        if newest.execution not in (f"{arn_prefix}:{name}" for name in names):
             continue
         try:
             run = environment.verifier.require_execution(newest.execution, environment.run_arn)

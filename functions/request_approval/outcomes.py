@@ -17,10 +17,11 @@ from driftwarden.core.errors import (
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.gate.execution_verifier import ExecutionInfo
 from driftwarden.gate.identity import look_up_execution_caller, parse_identity
-from driftwarden.gate.keys import build_request_name, build_run_name
+from driftwarden.gate.keys import build_request_name, build_run_id
 from driftwarden.gate.messages.outcome import build_outcome_notification
 from driftwarden.gate.messages.outcome_text import render_cause
 from driftwarden.gate.messages.review import get_scope
+from driftwarden.gate.run_names import list_run_names
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.sinks.sns import publish_notification
 from request_approval.events import PartialRunInput, build_outcome
@@ -50,10 +51,10 @@ def record_outcome(
     outcome = build_outcome(run, status, digest, environment.audit_store, **fields)
     outcome = apply_expiry(outcome, environment)
 
-    # Callers choose the names of `revert` executions, so a prefix keeps them apart from run names.
-    name = info.name
-    if info.machine != environment.run_arn:
-        name = build_request_name(info.name)
+    # Callers choose the names of `revert` executions, so a prefix keeps them apart from run ids.
+    name = build_request_name(info.name)
+    if info.machine == environment.run_arn and run.plan_id and run.number:
+        name = build_run_id(run.plan_id, run.number)
     links = environment.build_links(environment.audit_store.put_outcome(outcome, name))
     if info.machine == environment.run_arn:
         record_outcome_events(outcome, environment)
@@ -103,9 +104,11 @@ def _get_received_decision(state_input: dict[str, Any]) -> dict[str, Any]:
 
 def _get_verified_run_id(info: ExecutionInfo) -> dict[str, Any]:
     """Return the input's plan id and run number only if they match the execution name."""
-    plan_id = info.input.get("planId")
-    number = info.input.get("number")
-    if isinstance(plan_id, str) and isinstance(number, int) and build_run_name(plan_id, number) == info.name:
+    plan_id: Any = info.input.get("planId")
+    number: Any = info.input.get("number")
+    stack = str(info.input.get("stack"))
+    is_valid = isinstance(plan_id, str) and isinstance(number, int)
+    if is_valid and info.name in list_run_names(stack, plan_id, number):
         return {"planId": plan_id, "number": number}
     return {"planId": None, "number": None}
 

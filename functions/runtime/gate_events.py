@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable
 from typing import Annotated, Any, TypeVar
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StrictBool, ValidationError
 from pydantic.alias_generators import to_camel
+from pydantic_core import PydanticCustomError
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import FINDING_ID_PATTERN
@@ -13,12 +16,27 @@ from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.model import REGION_PATTERN, SourceKind
 from driftwarden.core.stacks import StackFieldsMixin
 from driftwarden.gate.documents import PLAN_ID_PATTERN, DecisionType
-from driftwarden.gate.keys import build_run_name
 from driftwarden.gate.masked_values import MaskedValueDigests
+from driftwarden.gate.run_names import list_run_names
 from runtime.environment import format_validation_error
 from runtime.function import redactor
 
 E = TypeVar("E", bound=BaseModel)
+
+
+def require_format(is_valid: Callable[[str], object], problem: str) -> AfterValidator:
+    """Return a validator whose error is `problem`. That of Pydantic's `pattern` is a regular expression."""
+
+    def validate(text: str) -> str:
+        if not is_valid(text):
+            raise PydanticCustomError("format", "{problem}", {"problem": problem})
+        return text
+
+    return AfterValidator(validate)
+
+
+def _require_pattern(pattern: str, problem: str) -> AfterValidator:
+    return require_format(re.compile(pattern).fullmatch, problem)
 
 
 def _validate_reason(text: str) -> str:
@@ -38,6 +56,11 @@ Reason = Annotated[str, Field(min_length=1, max_length=2000), AfterValidator(_va
 """The justification for a request or decision."""
 Actor = Annotated[str, Field(max_length=512), _REDACT]
 """The self-reported name of a requester or approver."""
+_FindingId = Annotated[
+    str, _require_pattern(FINDING_ID_PATTERN, "not a finding id. Copy both of its parts from the alert")
+]
+_Region = Annotated[str, _require_pattern(REGION_PATTERN, "not the code of a region, such as eu-west-1")]
+_Account = Annotated[str, _require_pattern(r"([0-9]{12})?", "not an account id, which has 12 digits")]
 
 
 class GateEvent(BaseModel):
@@ -63,7 +86,7 @@ class _Request(GateEvent):
 class FindingsRequest(_Request):
     """Input of the `revert` state machine that selects findings of one stack."""
 
-    findings: list[Annotated[str, Field(pattern=FINDING_ID_PATTERN)]] = Field(min_length=1, max_length=200)
+    findings: list[_FindingId] = Field(min_length=1, max_length=200)
 
 
 class RevertRequest(_Request):
@@ -73,9 +96,9 @@ class RevertRequest(_Request):
     """
 
     stack: str = Field(min_length=1, max_length=512)
-    region: str = Field(pattern=f"^{REGION_PATTERN}$")
+    region: _Region
     source: SourceKind | None = None
-    account: str = Field(default="", pattern=r"^(\d{12})?$")
+    account: _Account = ""
     removals: StrictBool = False
     construct_path: str = Field(default="", max_length=1024)
 
@@ -109,9 +132,9 @@ class RunInput(RevertRequest, StackFieldsMixin):
         return parse_input(MaskedValueDigests, self.review.get("maskedValues", {}), "a run of a plan")
 
     @property
-    def name(self) -> str:
-        """The required name of the `run` execution: `{planId}-{number}`."""
-        return build_run_name(self.plan_id, self.number)
+    def names(self) -> tuple[str, str]:
+        """The names that the `run` execution may have, the current format first."""
+        return list_run_names(self.stack, self.plan_id, self.number)
 
 
 def parse_input(model: type[E], raw: Any, description: str) -> E:

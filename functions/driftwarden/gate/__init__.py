@@ -6,7 +6,7 @@ Step Functions is the source of truth for a request. Each Lambda function verifi
     requester: StartExecution `revert`, with finding ids or a stack
        | Plan (planner)
        |-- invalid request, or nothing to revert: the execution ends here
-       v Open: only `revert` may start `run`, which is named `{planId}-{number}`
+       v Open: only `revert` may start `run`, which is named after the stack and the plan
     WaitForApproval (notifies approvers; `remind` notifies again when a quarter of the time is left)
        |-- approver: `decide` reject   --> Rejected
        |-- requester: `revert` cancel  --> Cancelled
@@ -28,6 +28,7 @@ requester function approvals and outcomes, the recorder decisions, and the execu
 
 Where to look:
     documents, keys, audit_store: What is stored about a request.
+    run_names: The name of a run, which people can give in place of its plan id.
     rules, execution_verifier, identity, approver_policy: The checks of a decision, and of who submitted it.
     scope, plan_limits: What a request selects.
     revalidation, executor, verification: How that is applied with `driftwarden.remediation`, and checked.

@@ -26,6 +26,7 @@ from driftwarden.gate.documents import (
 )
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import build_already_decided_error, validate_plan
+from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
 from driftwarden.remediation.model.digest import compute_digest
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.storage.conditional import put_if_unchanged
@@ -80,13 +81,11 @@ class AuditStore:
         ]
         approvals = [item for item in stored if item is not None]
         if not approvals:
-            raise UnknownPlan(
-                f"No approval is pending for plan {plan_id}. Copy the plan id from the notification."
-            )
+            raise UnknownPlan(f"No approval is pending for plan {plan_id}. {REFERENCE_ADVICE}.")
         return sorted(approvals, key=lambda item: (item.number, item.requested_at), reverse=True)
 
-    def expand_plan_id(self, prefix: str) -> str:
-        """Return the only plan id with this prefix for which approval was ever requested, or else the prefix.
+    def expand_plan_id(self, reference: str) -> str:
+        """Return the only plan id that fits a `PlanReference` and was ever requested, or else its prefix.
 
         A requester could craft two plans with the same short id. Ended requests therefore count too, so a
         short id that an approver has received never refers to another plan.
@@ -94,6 +93,7 @@ class AuditStore:
         Raises:
             UnknownPlan: Several plan ids have the prefix.
         """
+        prefix = PlanReference.parse(reference).prefix
         if re.match(PLAN_ID_PATTERN, prefix):
             return prefix
 
@@ -219,13 +219,13 @@ class AuditStore:
         return self._get(keys.build_verification_key(ref, plan_id, number), Verification)
 
     def put_outcome(self, outcome: RunOutcome, run: str) -> str:
-        """Store the outcome of the execution named `run`, and return its object key."""
+        """Store an outcome and return its object key. See `keys.build_outcome_key` for `run`."""
         key = keys.build_outcome_key(outcome.ref, run)
         self._put(key, outcome)
         return key
 
     def get_outcome(self, ref: StackRef, run: str) -> RunOutcome | None:
-        """Return the outcome of the execution named `run`, or None if there is none."""
+        """Return an outcome, or None if there is none. See `keys.build_outcome_key` for `run`."""
         return self._get(keys.build_outcome_key(ref, run), RunOutcome)
 
     def find_plan(self, prefix: str) -> PlanDocument:
@@ -244,7 +244,9 @@ class AuditStore:
         if matches:
             stored = self._get(keys_by_id[matches[0]], PlanDocument)
         if stored is None:
-            raise UnknownPlan(f"There is no plan {prefix} in s3://{self._bucket.name}/plans/.")
+            raise UnknownPlan(
+                f"There is no plan {prefix} in s3://{self._bucket.name}/plans/. {REFERENCE_ADVICE}."
+            )
         return validate_plan(stored, matches[0], stored.plan.ref)
 
     def _put_if_absent(self, key: str, document: VersionedModel) -> bool:

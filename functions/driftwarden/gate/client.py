@@ -27,8 +27,9 @@ from driftwarden.gate.documents import (
     RunOutcome,
     RunStatus,
 )
-from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
+from driftwarden.gate.run_names import PlanReference, list_run_names
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.patterns import mask_text_credentials
 
@@ -197,7 +198,10 @@ class ApprovalClient:
         store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         ref = StackRef(summary.stack, summary.region, summary.source)
         if run["status"] != "RUNNING":
-            if outcome := store.get_outcome(ref, run["name"]):
+            # A run that someone started directly must not show the outcome of the one that it imitates.
+            is_named_correctly = run["name"] in list_run_names(summary.stack, summary.plan_id, summary.number)
+            outcome = store.get_outcome(ref, build_run_id(summary.plan_id, summary.number))
+            if outcome and is_named_correctly:
                 return outcome.ending.value
             return summary.status
 
@@ -210,24 +214,28 @@ class ApprovalClient:
                 return RunStatus.EXPIRED.value
         return "open"
 
-    def get_plan_record(self, prefix: str) -> PlanRecord:
+    def get_plan_record(self, id_or_name: str) -> PlanRecord:
         """Load a plan with the status, decision and outcome of its latest run.
 
+        Args:
+            id_or_name: The plan id, its first characters, or the name of its latest run.
+
         Raises:
-            UnknownPlan: No plan id starts with the prefix, or several do.
+            UnknownPlan: It refers to no plan, to several, or to another run than the latest.
             PlanMismatch: A stored document is invalid.
             PublishError: An S3 call failed.
         """
         audit_store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
-        plan = audit_store.find_plan(prefix)
+        reference = PlanReference.parse(id_or_name)
+        plan = audit_store.find_plan(reference.prefix)
         plan_id = plan.plan_id
 
-        arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
         number = 0
         run: dict[str, Any] = {}
-        while next_run := self._describe_run(f"{arn_prefix}:{build_run_name(plan_id, number + 1)}"):
+        while next_run := self._find_run(plan, number + 1):
             number += 1
             run = next_run
+        reference.require_latest(plan.plan.stack, plan_id, number)
 
         if not number:
             editors = audit_store.get_editors(plan.plan)
@@ -238,18 +246,25 @@ class ApprovalClient:
         failure = ""
         if run.get("error") or run.get("cause"):
             failure = _get_failure_cause(run)
-        name = build_run_name(plan_id, number)
         return PlanRecord(
             plan=plan,
             number=number,
-            execution=f"{arn_prefix}:{name}",
+            execution=run["executionArn"],
             status=run.get("status", ""),
             failure=failure,
             decision=audit_store.get_decision(plan_id, number),
-            outcome=audit_store.get_outcome(plan.plan.ref, name),
+            outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),
             request=self._summarize(run),
             editors=audit_store.get_editors(plan.plan),
         )
+
+    def _find_run(self, plan: PlanDocument, number: int) -> dict[str, Any]:
+        """Describe a run of the plan under either of its names, or return {} if there is none."""
+        arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
+        for name in list_run_names(plan.plan.stack, plan.plan_id, number):
+            if run := self._describe_run(f"{arn_prefix}:{name}"):
+                return run
+        return {}
 
     def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
         client = self.clients.retrying_client("stepfunctions")

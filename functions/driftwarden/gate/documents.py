@@ -22,7 +22,6 @@ from driftwarden.remediation.model.status import RevertStatus
 SCHEMA_VERSION: Final = 1
 PLAN_ID_PATTERN: Final = r"^[0-9a-f]{64}$"
 SHORT_ID_LENGTH: Final = 12
-PLAN_PREFIX_PATTERN: Final = rf"^[0-9a-f]{{{SHORT_ID_LENGTH},64}}$"
 
 
 class _GateDocument(VersionedModel):

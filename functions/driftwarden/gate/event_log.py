@@ -11,7 +11,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.event import EventType, FindingEvent, format_event
 from driftwarden.findings.log import list_log, write_events
 from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
-from driftwarden.gate.keys import build_run_name
+from driftwarden.gate.keys import build_run_id
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.reports.storage.keys import GATE_LOG
@@ -114,5 +114,5 @@ def _write(
         lines.append(line)
 
     day = time[:10]
-    name = f"{day}/{build_run_name(plan_id, run.number or 0)}{step}"
+    name = f"{day}/{build_run_id(plan_id, run.number or 0)}{step}"
     write_events(bucket, GATE_LOG, stack, {name: "".join(lines)})

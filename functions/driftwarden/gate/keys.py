@@ -54,20 +54,20 @@ def build_verification_key(ref: StackRef, plan_id: str, number: int) -> str:
 
 
 def build_outcome_key(ref: StackRef, run: str) -> str:
-    """Return the key of the outcome of the execution named `run`."""
+    """Return the key of the outcome of a run, given its id or the result of `build_request_name`."""
     return f"outcomes/{_build_stack_path(ref)}/{encode_segment(run)}.json"
 
 
 def build_request_name(execution: str) -> str:
     """Return `request-{execution}`, which names the outcome of a revert request that started no run.
 
-    It cannot collide with a name from `build_run_name`.
+    It cannot collide with an id from `build_run_id`.
     """
     return f"request-{execution}"
 
 
-def build_run_name(plan_id: str, number: int) -> str:
-    """Return the execution name `{planId}-{number}`, which Step Functions accepts only once."""
+def build_run_id(plan_id: str, number: int) -> str:
+    """Return `{planId}-{number}`, which names a run's outcome and events."""
     return f"{plan_id}-{number}"
 
 

@@ -12,12 +12,12 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,
-    SHORT_ID_LENGTH,
     ApprovalRequest,
     Decision,
     DecisionType,
     PlanDocument,
 )
+from driftwarden.gate.run_names import PlanReference
 from driftwarden.remediation.model.plan import PlanContent, PlannedResource, RemovableResource
 
 PlanEntry: TypeAlias = PlannedResource | RemovableResource
@@ -57,7 +57,7 @@ class DecisionRequest:
     """A submitted approval, rejection or cancellation, before validation against the plan."""
 
     plan_id: str
-    """The id as submitted, which may be short."""
+    """The `PlanReference` as submitted. Only a complete id acknowledges omitted warnings."""
     decision: DecisionType
     reason: str
     decided_by: str | None
@@ -129,8 +129,8 @@ def matches_cancel_input(decision: Decision, execution_input: Mapping[str, Any])
     return _names_plan(str(execution_input.get("cancel")), decision) and decision.decision == "cancel"
 
 
-def _names_plan(prefix: str, decision: Decision) -> bool:
-    return len(prefix) >= SHORT_ID_LENGTH and decision.plan_id.startswith(prefix)
+def _names_plan(text: str, decision: Decision) -> bool:
+    return PlanReference.parse(text).matches(decision.stack, decision.plan_id, decision.number)
 
 
 def matches_plan(decision: Decision, plan: PlanDocument) -> bool:

@@ -26,6 +26,7 @@ from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.next_steps import (
     REPAIR_ADVICE,
+    GateInputStep,
     NextStep,
     iter_deletion_steps,
     iter_recovery_steps,
@@ -120,6 +121,7 @@ class StackCommands:
             yield NextStep(advice)
         elif self.gate:
             yield NextStep("Request a revert", format_revert_request(self.gate, finding.id))
+            yield GateInputStep(f"Or start the state machine {self.gate}-revert with", _format_input(finding))
         else:
             yield NextStep("Revert with your own permissions", self.format_revert(finding))
         if self.can_accept(finding):
@@ -162,7 +164,7 @@ class StackCommands:
             name = _format_name(first)
             yield NextStep(
                 f"To request the revert of {name} without the CLI, start the `revert` state machine with",
-                json.dumps({"findings": [first.id], "reason": _REVERT_REASON}),
+                _format_input(first),
                 is_secondary=True,
             )
         if len(with_commands) > MAX_ADVISED_FINDINGS:
@@ -246,6 +248,10 @@ class StackCommands:
 
 def _format_name(finding: Finding) -> str:
     return shorten(format_location(finding), _MAX_LOCATION_LENGTH)
+
+
+def _format_input(finding: Finding) -> str:
+    return json.dumps({"findings": [finding.id], "reason": _REVERT_REASON})
 
 
 def format_revert_request(gate: str, finding_id: str, reason: str = _REVERT_REASON) -> str:

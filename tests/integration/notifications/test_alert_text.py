@@ -51,6 +51,19 @@ def test_the_guide_shows_a_real_alert(stack: WatchedStack) -> None:
     assert generalize(f"Subject: {subject}\n\n{email}\n") in generalize(GUIDE.read_text())
 
 
+def test_alert_has_the_input_that_requests_its_revert(stack: WatchedStack) -> None:
+    alert, _, email = scan(stack)
+    assert alert["revertRequest"] == {"findings": [alert["leadingFinding"]], "reason": "undo drift"}
+    assert f"state machine Driftwarden-revert with: {json.dumps(alert['revertRequest'])}" in email
+
+
+def test_alert_without_a_gate_has_no_input(stack: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HAS_GATE", "false")
+    alert, _, email = scan(stack)
+    assert "revertRequest" not in alert
+    assert "state machine" not in email
+
+
 def test_added_policy_shows_what_it_allows(stack: WatchedStack) -> None:
     stack.live |= {"Ssh": 0, "Extra": 2}
     assert '"Effect":"Allow","Action":"*","Resource":"*"' in scan(stack)[2]

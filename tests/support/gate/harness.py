@@ -19,6 +19,7 @@ import record_decision.handler
 import request_approval.handler
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
+from driftwarden.gate.run_names import build_run_name
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
     ACCOUNT,
@@ -220,7 +221,7 @@ class GateHarness:
 
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""
-        next_run = {**plan, "number": number, "name": f"{plan['planId']}-{number}"}
+        next_run = {**plan, "number": number, "name": build_run_name(plan["stack"], plan["planId"], number)}
         execution = self.request({"stack": "Shop", "region": "us-east-1", "reason": "undo"})
         self._open(execution, next_run)
         return next_run

@@ -15,13 +15,14 @@ from botocore.awsrequest import AWSResponse
 from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError, GateError
+from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
 from driftwarden.fleet.deployment import Deployment
 from driftwarden.fleet.region_search import CloudFormationStack
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanRecord
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
+from driftwarden.gate.run_names import list_run_names
 from tests.support.gate.builders import (
     make_decision,
     make_document,
@@ -198,29 +199,40 @@ PLAN = make_document(make_step())
 DECISION = make_decision(plan_id=PLAN.plan_id)
 
 
+RUN_NAMES = list_run_names(PLAN.plan.stack, PLAN.plan_id, 1)
+
+
 def load_record(
-    decision: Decision | None = None, outcome: RunOutcome | None = None, has_ended: bool = False, **run: str
+    decision: Decision | None = None,
+    outcome: RunOutcome | None = None,
+    has_ended: bool = False,
+    reference: str = PLAN.plan_id[:12],
+    **run: str,
 ) -> PlanRecord:
     """Load a plan with one run. `has_ended` is about its findings, and `run` has fields of the execution."""
-    name = f"{PLAN.plan_id}-1"
+    name = run.get("name", RUN_NAMES[0])
     store = AuditStore(MemoryBucket())
     store.put_plan(PLAN)
     if decision:
         store.put_decision(decision)
     if outcome:
-        store.put_outcome(outcome, name)
+        store.put_outcome(outcome, f"{PLAN.plan_id}-1")
     request = make_request(plan_id=PLAN.plan_id, source="cdkd").to_dict() | {"review": {"timeoutSeconds": 60}}
     execution = {"name": name, "status": "RUNNING", "startDate": NOW, "input": json.dumps(request), **run}
     clients = Mock()
     service = clients.retrying_client.return_value
     service.exceptions.ExecutionDoesNotExist = LookupError
-    service.describe_execution.side_effect = [execution, LookupError()]
+
+    def describe(*, executionArn: str) -> dict[str, Any]:
+        return {name: execution}[executionArn.rpartition(":")[2]] | {"executionArn": executionArn}
+
+    service.describe_execution.side_effect = describe
     client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
     with (
         patch("driftwarden.gate.client.AuditStore", return_value=store),
         patch.object(store, "get_ended_findings", return_value=EndedFindings({}, has_ended)),
     ):
-        return client.get_plan_record(PLAN.plan_id[:12])
+        return client.get_plan_record(reference)
 
 
 @table(
@@ -240,7 +252,18 @@ def test_record_of_a_run(facts: dict[str, Any], status: str, failure: str) -> No
     assert (record.request.status, record.failure) == (status, failure)
     assert (record.decision, record.outcome) == (facts.get("decision"), facts.get("outcome"))
     assert record.request.expires_at == "2025-01-31T08:16:00Z"
-    assert record.execution.endswith(f"{PLAN.plan_id}-1")
+    assert record.execution.endswith(RUN_NAMES[0])
+
+
+@pytest.mark.parametrize("name", RUN_NAMES, ids=["current", "0.6.0"])
+def test_run_is_found_by_its_plan_id_and_by_its_name(name: str) -> None:
+    for reference in (PLAN.plan_id, name):
+        assert load_record(reference=reference, name=name).execution.endswith(f":{name}")
+
+
+def test_name_with_another_stack_finds_no_plan() -> None:
+    with pytest.raises(UnknownPlan, match="not the name of the latest request"):
+        load_record(reference=f"Staging-{PLAN.plan_id[:32]}-1")
 
 
 def test_plan_without_a_run_has_no_execution() -> None:

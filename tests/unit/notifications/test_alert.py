@@ -167,7 +167,7 @@ def test_longest_alert_about_one_finding_in_another_account(
     scanner = ScannerInfo(account="999999999999", region="eu-west-1", has_gate=True)
     report = document(drifted).model_copy(update={"scanner": scanner})
     alert = render_alert(
-        timeline.apply(report).document.model_copy(update={"notes": ["counts", "conditions"]})
+        timeline.apply(report).document.model_copy(update={"notes": ["counts and conditions"]})
     )
     assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: versioning is disabled (Bucket)"
     assert "Run these in account 999999999999" in alert.text

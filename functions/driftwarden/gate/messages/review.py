@@ -21,6 +21,7 @@ from driftwarden.gate.scope import describe_scope
 MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""
 _MAX_EDITORS: Final = 20
+_REMOVED_LABEL: Final = "(removed)"
 
 
 def build_review(
@@ -40,7 +41,7 @@ def build_review(
         `omitted`, the number left out of each list; `editedBy`; the inputs for the `decide` state machine;
         and `maskedValues`, if there are any, for the executor.
     """
-    lists, omitted = _truncate_lists(build_plan_entries(plan.plan, {}))
+    lists, omitted = _truncate_lists(_label_removals(build_plan_entries(plan.plan, {})))
     instructions = (
         "Open decideConsole, choose Start execution, and paste one of the decisions with your own reason."
     )
@@ -64,6 +65,20 @@ def build_review(
     if masked_values.key:
         review["maskedValues"] = masked_values.model_dump(mode="json")
     return review
+
+
+def _label_removals(lists: dict[str, list[dict[str, Any]]]) -> dict[str, list[dict[str, Any]]]:
+    """Give each value that will be removed a `to`, because people read the review as plain JSON."""
+    for name, key in (("resources", "changes"), ("removals", "items")):
+        for entry in lists[name]:
+            entry[key] = [_label_removal(item) for item in entry[key]]
+    return lists
+
+
+def _label_removal(item: dict[str, Any]) -> dict[str, Any]:
+    if "to" in item or "from" not in item:
+        return item
+    return {"path": item["path"], "from": item["from"], "to": _REMOVED_LABEL} | item
 
 
 def _select_editors(plan: PlanDocument, editors: Any) -> dict[str, str]:

@@ -15,7 +15,7 @@ from driftwarden.core.model import StackId
 from driftwarden.findings.facts import FactRecord
 from driftwarden.findings.rules import RuleRecord
 from driftwarden.notifications.alert.classification import get_change, get_exit_status, get_kind, get_severity
-from driftwarden.notifications.alert.commands import get_rule_file_source, list_next_steps
+from driftwarden.notifications.alert.commands import build_step_fields, get_rule_file_source
 from driftwarden.notifications.alert.entries import EntryBuilder, EntryLists
 from driftwarden.notifications.alert.headline import build_headline, format_cause
 from driftwarden.notifications.alert.loader import AlertLoader
@@ -124,7 +124,7 @@ def _build_document(
         scan=_describe_scan(outline, limit),
         introduction=list_introduction(outline, context.name),
         notes=list_notes(outline, kind),
-        next_steps=list_next_steps(outline, kind, context),
+        **build_step_fields(outline, kind, context),
         **vars(entries.build_lists(limit)),
         **_build_location(outline),
         **_build_links(outline, context),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.advice import SOURCE_ADVICE, format_cli_command
 from driftwarden.core.arns import get_arn_account
@@ -12,26 +12,34 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind, StackId
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.notifications.alert.findings import report_missing
-from driftwarden.notifications.alert.model import AlertKind
+from driftwarden.notifications.alert.model import AlertKind, AlertRevertRequest
 from driftwarden.notifications.alert.notes import is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import NextStep
+from driftwarden.reports.next_steps import GateInputStep, NextStep
 from driftwarden.reports.stack_commands import StackCommands
 
 _MAX_STEP_LENGTH: Final = 1_200
 
 
-def list_next_steps(outline: Outline, kind: AlertKind, context: SenderContext) -> list[str]:
-    """List the commands, each with a short label, and then the account in which to run them."""
+def build_step_fields(outline: Outline, kind: AlertKind, context: SenderContext) -> dict[str, Any]:
+    """Return `next_steps`, and `revert_request` if they offer one.
+
+    The steps are the commands, each with a short label, and then the account in which to run them.
+    """
     try:
         steps = _list_steps(outline, kind, context)
     except Exception as error:
-        return [report_missing("The commands", error)]
+        return {"next_steps": [report_missing("The commands", error)]}
     # A truncated command could act on more than its finding.
-    return [text for text in map(str, steps) if len(text) <= _MAX_STEP_LENGTH]
+    lines = [text for text in map(str, steps) if len(text) <= _MAX_STEP_LENGTH]
+    fields: dict[str, Any] = {"next_steps": lines}
+    for step in steps:
+        if isinstance(step, GateInputStep):
+            fields["revert_request"] = AlertRevertRequest.model_validate_json(step.command)
+    return fields
 
 
 def get_rule_file_source(uri: str) -> SourceKind:

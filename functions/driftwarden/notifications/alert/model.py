@@ -188,6 +188,13 @@ class AlertReport(JsonModel):
     problem: _Text = ""
 
 
+class AlertRevertRequest(JsonModel):
+    """The input with which the `revert` state machine requests a revert of the leading finding."""
+
+    findings: list[str]
+    reason: str
+
+
 class AlertDocument(JsonModel):
     """An alert about any number of stacks. A field that has its default value is omitted.
 
@@ -231,6 +238,9 @@ class AlertDocument(JsonModel):
     introduction: list[_Message] = Field(default=[], description="The lines before the email's entries.")
     notes: list[_Message] = Field(description="The lines after them.")
     next_steps: list[str]
+    revert_request: AlertRevertRequest | None = Field(
+        default=None, description="Absent unless `nextSteps` offers a revert through the approval gate."
+    )
     report: AlertReport | None = Field(default=None, description="That of the leading finding or the scan.")
     page: str = Field(default="", description="The S3 URI of the HTML report or the fleet's status page.")
     link: str = Field(default="", description="The console link that ends the email.")

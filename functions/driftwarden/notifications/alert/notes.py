@@ -55,8 +55,7 @@ def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
     """List the lines about what the entries do not show."""
     notes = []
     if scan := outline.single_stack_scan:
-        notes.append(_count_other_findings(scan))
-        notes.append(_describe_conditions(scan, kind))
+        notes.append(f"{_count_other_findings(scan)} {_describe_conditions(scan, kind)}".strip())
         if kind in ("accepted", "notice"):
             # The last warnings name the buckets whose rules and acceptances applied.
             notes += (f"Note: {shorten_middle(text, _WARNING_LENGTH)}" for text in scan.report.warnings[-2:])

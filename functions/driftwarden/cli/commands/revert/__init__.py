@@ -58,7 +58,8 @@ def revert() -> None:
     This works only if you allowed reverts when you installed it. To revert with your own credentials instead,
     use `drift --revert`.
 
-    PLAN_ID is the id that `revert request` prints. The first 12 characters are enough.
+    PLAN_ID is the id that `revert request` prints, or the name of the waiting execution in the Step
+    Functions console. The first 12 characters of an id are enough.
     """
 
 
