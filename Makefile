@@ -75,7 +75,7 @@ help:
 	@echo 'make destroy   delete the deployment; reports are retained'
 	@echo 'make emulator  start a local AWS emulator for docs/tutorial.md'
 	@echo '               make emulator-stack deploys the stack of the tutorial to it, and make emulator-edit edits that stack'
-	@echo 'make invoke    run the scanner locally on EVENT=events/scan-stack.json (environment: see scripts/invoke.py)'
+	@echo 'make invoke    run a handler locally on EVENT=events/scan-stack.json, without its writes; see events/README.md'
 	@echo 'make schemas   regenerate the schema data, JSON Schemas and reference pages'
 	@echo '               make refresh-schemas first updates cfn-lint and boto3, which contain the schemas'
 	@echo 'make lock      resolve the dependencies again'

@@ -1,11 +1,14 @@
-"""End-to-end tests of scans triggered by CloudTrail events."""
+"""End-to-end tests of scans triggered by CloudTrail events, and of `make invoke`."""
 
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, Final
 
 import pytest
@@ -13,11 +16,21 @@ import pytest
 from scripts.emulator.deployment import Alert, Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, STATE_BUCKET, SampleStacks
-from scripts.emulator.server import REGION, Emulator
+from scripts.emulator.server import REGION, ROOT, Emulator
 from tests.support.e2e.change_events import build_change_event, send_change_event
 
 STACK: Final = "Shop"
 _TIMEOUT_SECONDS: Final = 120.0
+_SAMPLE_RESULTS: Final = {
+    "change.json": (0, '"messages": 1'),
+    "decide-approve.json": (1, "Driftwarden-decide --input file://"),
+    "decide-reject.json": (1, "Driftwarden-decide --input file://"),
+    "revert-findings.json": (1, "Driftwarden-revert --input file://"),
+    "revert-request.json": (1, "Driftwarden-revert --input file://"),
+    "scan-nested-stack.json": (0, '"stack": "Shop~Payments"'),
+    "scan-stack.json": (0, '"exitStatus": 0'),
+}
+"""The exit status of `make invoke` for each file in `events/`, and a part of its output."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +72,20 @@ class Scenario:
         bucket, _, key = alert.body["report"]["uri"].removeprefix("s3://").partition("/")
         return dict(json.loads(s3.get_object(Bucket=bucket, Key=key)["Body"].read()))
 
+    def invoke(self, event: Path, *options: str) -> subprocess.CompletedProcess[str]:
+        """Run what `make invoke` runs, and check that it stored nothing and sent no alert."""
+        stored = self.deployment.dump_reports_bucket()
+        command = [sys.executable, "scripts/invoke.py", str(event), *options]
+        result = subprocess.run(
+            command, cwd=ROOT, env=self.emulator.environment, capture_output=True, text=True, check=False
+        )
+        assert self.deployment.dump_reports_bucket() == stored
+        assert "Messages" not in self.emulator.client("sqs").receive_message(
+            QueueUrl=self.deployment.alerts_queue
+        )
+        assert DATABASE_PASSWORD not in result.stdout + result.stderr
+        return result
+
     def count_delayed_messages(self) -> int:
         name = "ApproximateNumberOfMessagesDelayed"
         sqs = self.emulator.client("sqs")
@@ -74,6 +101,36 @@ def scenario(deployed: Callable[[Emulator], Deployment]) -> Iterator[Scenario]:
         deployment = deployed(emulator)
         assert deployment.scan(STACK)["exitStatus"] == 0
         yield Scenario(emulator=emulator, samples=samples, deployment=deployment)
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob("events/*.json")), ids=lambda path: path.stem)
+def test_sample_event_is_run_or_sent_to_the_gate(scenario: Scenario, path: Path) -> None:
+    status, text = _SAMPLE_RESULTS[path.name]
+    result = scenario.invoke(path)
+    output = result.stdout + result.stderr
+    assert result.returncode == status, output
+    assert text in output
+    assert "Traceback" not in output
+    assert f"`{path.name}`" in (ROOT / "events" / "README.md").read_text()
+
+
+def test_invoked_change_event_shows_its_scan_and_starts_none(scenario: Scenario, tmp_path: Path) -> None:
+    event = tmp_path / "change.json"
+    event.write_text((ROOT / "events" / "change.json").read_text().replace("/orders", "/shop-orders"))
+    result = scenario.invoke(event)
+    assert json.loads(result.stdout) == {"messages": 1, "scans": 1}
+    assert '"logicalId": "Orders"' in result.stderr.partition("Not sent: an event for")[2]
+
+
+def test_invoked_scan_shows_its_alert_and_sends_none(scenario: Scenario) -> None:
+    sqs = scenario.emulator.client("sqs")
+    queue = scenario.samples.get_physical_id(STACK, "Orders")
+    declared = sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=["VisibilityTimeout"])["Attributes"]
+    sqs.set_queue_attributes(QueueUrl=queue, Attributes={"VisibilityTimeout": "777"})
+    result = scenario.invoke(ROOT / "events" / "scan-stack.json")
+    sqs.set_queue_attributes(QueueUrl=queue, Attributes=declared)
+    assert json.loads(result.stdout)["exitStatus"] == 1
+    assert "-> 777" in result.stderr.partition("Not sent: a message to")[2]
 
 
 def test_change_event_triggers_a_partial_scan_and_an_alert(scenario: Scenario) -> None:

@@ -103,7 +103,7 @@ def get_resource_names(physical_id: str) -> tuple[str, ...]:
     # The ARN of a secret ends with its name, a hyphen and six random characters.
     if secret := re.fullmatch(r"arn:[^:]+:secretsmanager:.+:secret:(.+)-\w{6}", physical_id):
         return (physical_id, secret[1])
-    if physical_id.startswith(("arn:", "https://")):
+    if physical_id.startswith(("arn:", "https://", "http://")):  # The emulator has no TLS.
         return (physical_id, re.split(r"[:/]", physical_id)[-1])
     return (physical_id,)
 
