@@ -70,8 +70,11 @@ class ProxiedEmulator:
 
     def scan(self, resources: int, *options: str) -> Usage:
         """Scan a clean stack with the CLI."""
+        return self.measure([str(DRIFTWARDEN), "drift", f"Mixed{resources}", "--json", *options])
+
+    def measure(self, command: Sequence[str], exit_status: int = 0) -> Usage:
+        """Run a command against the emulator."""
         self.call_proxy("/reset")
-        command = [str(DRIFTWARDEN), "drift", f"Mixed{resources}", "--json", *options]
         started = time.perf_counter()
         memory = 0
         with subprocess.Popen(command, env=self.emulator.environment, stdout=subprocess.DEVNULL) as process:
@@ -81,7 +84,7 @@ class ProxiedEmulator:
             _, status, used = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
         seconds = time.perf_counter() - started
-        assert process.returncode == 0
+        assert process.returncode == exit_status
         return Usage(
             seconds=seconds,
             cpu=used.ru_utime + used.ru_stime,

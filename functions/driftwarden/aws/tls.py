@@ -16,14 +16,19 @@ _lock: Final = threading.Lock()
 
 
 def share_tls_context(client: Any) -> bool:
-    """Attach the shared TLS context to a client, before its first request.
+    """Call `share_session_context` for a boto3 client."""
+    endpoint = getattr(client, "_endpoint", None)
+    return share_session_context(getattr(endpoint, "http_session", None))
+
+
+def share_session_context(session: Any) -> bool:
+    """Attach the shared TLS context to one of botocore's HTTP sessions, before its first request.
 
     Returns:
-        False, leaving the client unchanged, if it disables verification, has a client certificate or proxy
+        False, leaving the session unchanged, if it disables verification, has a client certificate or proxy
         TLS settings, or lacks the expected botocore attributes.
     """
     try:
-        session = client._endpoint.http_session
         pool_settings = session._manager.connection_pool_kw
         verify = session._verify
         has_custom_tls = session._cert_file or session._proxy_config.settings

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
-from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable
+from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DeploymentUnavailable, StateError
+from driftwarden.state.bucket import find_bucket
 
 if TYPE_CHECKING:
     from driftwarden.fleet.deployment import Deployment
+    from driftwarden.reports.storage.s3 import ReportBucket
 
 
 @dataclass(frozen=True)
@@ -47,6 +50,17 @@ class DeploymentLookup:
             if self.name != DEFAULT_DEPLOYMENT:
                 raise
             return None
+
+    def open_reports_bucket(self, name: str | None, clients: Clients) -> ReportBucket:
+        """Return the bucket `name`, read with `clients`, or else the deployment's. Raises like `find`."""
+        # Imported lazily: a plain scan of a cdkd stack does not need it.
+        from driftwarden.reports.storage.s3 import ReportBucket
+
+        if not name:
+            return self.find().reports
+        with suppress(StateError):  # The key is in the bucket's region. A later request reports the error.
+            clients = clients.for_region(find_bucket(clients, name).region)
+        return ReportBucket(clients, name)
 
     def is_known(self) -> bool:
         """Return whether the deployment is known to exist, even if it cannot be described."""

@@ -12,11 +12,13 @@ from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import ConnectionOptions, ControlOptions, DriftAction, ScannerDataOptions
 from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.ownership import build_ownership_options
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.redact import Redactor
+from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.source import StackSource
 
 
@@ -35,6 +37,7 @@ class CommandSession:
         store: The stacks of one source. It starts as cdkd; `StackSearch.open_session` selects the other.
         regions: The values of a repeatable `--stack-region`, or None if the command has no such option.
         ignore_file: A local rule file to use instead of the stored one.
+        ownership: How other stacks are read. It depends on `action`, so a revert needs its own session.
         limits: API rate limits shared by all scans of the account.
     """
 
@@ -47,6 +50,7 @@ class CommandSession:
     regions: Sequence[str] | None
     ignore_file: Path | None
     action: DriftAction
+    ownership: OwnershipOptions = field(default_factory=OwnershipOptions)
     limits: RateLimiter = field(default_factory=RateLimiter)
 
     @property
@@ -57,9 +61,7 @@ class CommandSession:
     @property
     def reports_bucket(self) -> str | None:
         """The bucket that `--reports-bucket` names, if any."""
-        if isinstance(self.options, ScannerDataOptions):
-            return self.options.reports_bucket
-        return None
+        return _get_reports_bucket(self.options)
 
     def with_state_location(self, location: StateLocation | None) -> CommandSession:
         """Return a session for which `switch_source` opens cdkd's state at `location`, if that is known."""
@@ -104,9 +106,6 @@ def create_session(
 
     caller_clients = invocation.get_clients(options.profile, options.region)
     clients = caller_clients.assume_role(options.role_arn)
-    store = open_source(
-        SourceKind.CDKD, clients, state_bucket=options.state_bucket, state_prefix=options.state_prefix
-    )
 
     deployment_name = DEFAULT_DEPLOYMENT
     if isinstance(options, ControlOptions):
@@ -114,18 +113,36 @@ def create_session(
     accounts = [clients]
     if caller_clients != clients:
         accounts.append(caller_clients)
+    deployment = DeploymentLookup(deployment_name, accounts, out.print_note, trusts_absence)
 
+    ownership = build_ownership_options(
+        action, clients, deployment, _get_reports_bucket(options), out.print_note
+    )
+    store = open_source(
+        SourceKind.CDKD,
+        clients,
+        state_bucket=options.state_bucket,
+        state_prefix=options.state_prefix,
+        ownership=ownership,
+    )
     return CommandSession(
         options=options,
         store=store,
         clients=clients,
         redactor=invocation.redactor,
         out=out,
-        deployment=DeploymentLookup(deployment_name, accounts, out.print_note, trusts_absence),
+        deployment=deployment,
         regions=regions,
         ignore_file=ignore_file,
         action=action,
+        ownership=ownership,
     )
+
+
+def _get_reports_bucket(options: ConnectionOptions) -> str | None:
+    if isinstance(options, ScannerDataOptions):
+        return options.reports_bucket
+    return None
 
 
 def warn_about_stack(session: CommandSession, ref: StackRef, warnings: Iterable[str]) -> None:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from driftwarden.aws.clients import Clients
 from driftwarden.compare import ComparisonContext
 from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import TrustedAccount
 from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.children import AccountListings
+from driftwarden.scan.read.code import AssetHashes
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.scanner import ResourceScanner
@@ -28,10 +31,12 @@ def create_scanners(
     """Create a scanner per stack. For a partial scan, also collect the unselected resources' secrets."""
     rate_limiter = rate_limiter or RateLimiter()
     scheduler = ReadScheduler()
-    scanners = [
-        create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
-        for state in states
-    ]
+    listings = AccountListings(states)
+    hashes = AssetHashes()
+    scanners = []
+    for state in states:
+        scanner = create_resource_scanner(state, clients, resolver, rate_limiter, settings, scheduler)
+        scanners.append(replace(scanner, account_listings=listings, asset_hashes=hashes))
     for scanner in scanners:
         read_recorded_sources(scanner, settings.only)
     return scanners

@@ -14,6 +14,10 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError, EndpointConnectionError
 
+from driftwarden.aws.clients import Clients
+from driftwarden.scan.read.access import ReadAccess
+from driftwarden.scan.read.code import AssetHashes
+from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, drift, get_changes, run, shop
 
@@ -82,6 +86,31 @@ def test_code_replaced_after_a_release_is_reported_with_one_download(
     assert [[*get_changes(shop.scan())] for _ in range(2)] == [REPLACED, REPLACED]
     live.package = pack("b")
     assert (get_changes(shop.scan()), live.downloads) == ({}, 1)
+
+
+def test_functions_that_share_an_asset_download_it_once_in_each_scan(
+    harness: ScannerHarness, shop: ShopStack, live: Any
+) -> None:
+    shop.rows["Twin"] = shop.rows["Worker"]
+    release(harness, shop, "a")
+    live.modified = "2020-01-01T00:00:00.000+0000"
+    assert (drift("--strict").status, live.downloads) == (0, 1)
+    live.package = pack("b")
+    harness.s3.put_object(Bucket="assets", Key="a", Body=live.package)
+    assert (drift("--strict").status, live.downloads) == (0, 2)
+
+
+def test_asset_that_a_deploy_replaces_during_the_scan_is_hashed_again(
+    harness: ScannerHarness, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    release(harness, shop, "a")
+    hashes = AssetHashes()
+    access = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+    hashes.load(access, {"S3Bucket": "assets", "S3Key": "a"})
+    monkeypatch.setattr("driftwarden.scan.scanner_factory.AssetHashes", lambda: hashes)
+    live.package = pack("b")
+    harness.s3.put_object(Bucket="assets", Key="a", Body=live.package)
+    assert get_changes(shop.scan()) == {}
 
 
 @pytest.mark.parametrize("cause", ["NoSuchKey", "overwritten", "larger"])
@@ -161,7 +190,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
     def fail(*_: Any) -> None:
         raise ClientError({"Error": {"Code": code}}, "GetObject")
 
-    monkeypatch.setattr("driftwarden.scan.resource.code.hash_asset", fail)
+    monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", fail)
 
 
 @pytest.mark.usefixtures("config_file_installation")
@@ -214,7 +243,7 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
         raise ClientError({"Error": {"Code": "AccessDenied", "Message": message}}, "GetObject")
 
     release(harness, shop, "a")
-    monkeypatch.setattr("driftwarden.scan.resource.code.hash_asset", deny)
+    monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", deny)
     report = shop.scan()
     assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)
 

@@ -14,7 +14,7 @@ from functools import cache, partial
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.errors import ConfigurationError, PublishError, StateError
+from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import SourceKind, StackId, StackState
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import load_history
@@ -28,7 +28,6 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
-from driftwarden.state.bucket import find_bucket
 
 
 def require_reports_bucket(session: CommandSession) -> ReportBucket:
@@ -37,13 +36,8 @@ def require_reports_bucket(session: CommandSession) -> ReportBucket:
     Raises:
         ConfigurationError: No bucket is named and the deployment lookup failed.
     """
-    if name := session.reports_bucket:
-        clients = session.clients
-        with suppress(StateError):  # The key is in the bucket's region. A later request reports the error.
-            clients = clients.for_region(find_bucket(clients, name).region)
-        return ReportBucket(clients, name)
     try:
-        return session.deployment.find().reports
+        return session.deployment.open_reports_bucket(session.reports_bucket, session.clients)
     except ConfigurationError as error:
         raise type(error)(f"{error} You can also pass --reports-bucket.") from error
 

@@ -30,6 +30,7 @@ def switch_source(session: CommandSession, kind: SourceKind) -> CommandSession:
         state_prefix=session.options.state_prefix,
         control_bucket=bucket,
         control_clients=owner,
+        ownership=session.ownership,
     )
     return replace(session, store=store)
 

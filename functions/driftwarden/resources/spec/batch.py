@@ -31,6 +31,7 @@ class BatchRead:
         item_name: Dotted path of the resource name in an item, or a function of the item.
         name: Template for a resource's name, as in `params`.
         max_names: Maximum names per request. 0 if the operation takes none and lists everything.
+        min_resources: Fewer resources are read with their own calls. A batch for one saves none.
         response_builders: By operation, a function of (item, request) that builds the per-resource response,
             or returns ABSENT if it cannot. By default, the item becomes a one-item response of `operation`.
         joined_fields: Fields to take from another batch's item, by that batch's operation. Nothing is
@@ -47,6 +48,7 @@ class BatchRead:
     _: KW_ONLY
     name: Any = "{id}"
     max_names: int = 0
+    min_resources: int = 2
     response_builders: Mapping[str, Callable[[Any, Mapping[str, Any]], Any]] = field(default_factory=dict)
     joined_fields: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     paginate: bool = False

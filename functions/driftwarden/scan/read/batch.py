@@ -26,9 +26,6 @@ from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
 
 log = logging.getLogger(__name__)
 
-_MIN_BATCH_SIZE: Final = 2
-"""A batch for one resource saves no calls."""
-
 _CALLS_PER_PAGE: Final = 4
 """An unfiltered listing can be long, so read one page per this many calls that it could save."""
 
@@ -121,7 +118,7 @@ def plan_batch_requests(
             requests[key].targets.setdefault(str(name), []).append((batch, prefetched))
 
     for batch_request in requests.values():
-        if sum(map(len, batch_request.targets.values())) >= _MIN_BATCH_SIZE:
+        if sum(map(len, batch_request.targets.values())) >= batch_request.batch.min_resources:
             yield from _split(batch_request)
 
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections import defaultdict
-from collections.abc import Mapping
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
 from driftwarden.core.errors import ReadError
-from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.model import ABSENT, Properties, StackState
 from driftwarden.resources.spec.children import (
     AccountListing,
     Child,
@@ -35,25 +35,31 @@ _PARENTS_PER_PAGE: Final = 4
 
 
 class AccountListings:
-    """The account-wide listings of one stack's scan. Thread-safe."""
+    """The account-wide listings of the stacks that are scanned together, by region. Thread-safe."""
 
-    def __init__(self) -> None:
-        self._locks: dict[AccountListing, threading.Lock] = {}
-        self._indexes: dict[AccountListing, Mapping[str, list[Child]] | None] = {}
+    def __init__(self, states: Iterable[StackState] = ()) -> None:
+        self._parent_counts = Counter(
+            (state.ref.region, record.resource_type) for state in states for record in state.records.values()
+        )
+        self._locks: dict[tuple[AccountListing, str], threading.Lock] = {}
+        self._indexes: dict[tuple[AccountListing, str], Mapping[str, list[Child]] | None] = {}
 
     def load(
         self, listing: AccountListing, call: Call, read: ReadContext
     ) -> Mapping[str, list[Child]] | None:
         """Return all children by parent, or None if each parent must be listed separately."""
-        with self._locks.setdefault(listing, threading.Lock()):
-            if listing not in self._indexes:
-                self._indexes[listing] = _list_account(listing, call, read)
-            return self._indexes[listing]
+        key = (listing, read.region)
+        with self._locks.setdefault(key, threading.Lock()):
+            if key not in self._indexes:
+                parents = self._parent_counts[read.access.region, read.record.resource_type]
+                self._indexes[key] = _list_account(listing, call, read, parents)
+            return self._indexes[key]
 
 
-def _list_account(listing: AccountListing, call: Call, read: ReadContext) -> Mapping[str, list[Child]] | None:
+def _list_account(
+    listing: AccountListing, call: Call, read: ReadContext, parents: int
+) -> Mapping[str, list[Child]] | None:
     """Index all children by parent. Return None if the listing fails or has too many pages to pay off."""
-    parents = sum(record.resource_type == read.record.resource_type for record in read.siblings.values())
     max_pages = parents // _PARENTS_PER_PAGE
     if not max_pages:
         return None
@@ -99,12 +105,19 @@ class ChildReadContext(ReadContext):
         self._parent_type = parent_type
         self._listings = listings
         self._results = parent.child_responses
+        self._listed_keys: list[str] = []
 
     def refresh(self) -> ChildReadContext:
         """Return a context for the same parent that sends every request again."""
         # The new context takes this as its cache of results.
         self.child_responses = {}
         return ChildReadContext(self._parent_type, self, self.responses["live"])
+
+    def discard_listed_children(self) -> bool:
+        """Forget the children that came from an account-wide listing, and return whether there were any."""
+        for key in self._listed_keys:
+            self._results.pop(key, None)
+        return bool(self._listed_keys)
 
     def read_defined_children(self) -> dict[str, Properties]:
         """Return the live state of the children that the parent's properties define. Raises ReadError."""
@@ -156,6 +169,8 @@ class ChildReadContext(ReadContext):
             listed = self._find_in_account_listing(call, request)
             if listed is None:
                 listed = self._request(call, request)
+            elif listed:
+                self._listed_keys.append(key)
             self._results[key] = listed
         return self._results[key]
 

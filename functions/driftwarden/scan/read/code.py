@@ -6,11 +6,12 @@ import hashlib
 import io
 import re
 import string
+import threading
 import zlib
 from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import closing
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 from zipfile import BadZipFile, ZipFile, ZipInfo
 
@@ -18,6 +19,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.httpsession import URLLib3Session
 from botocore.utils import get_environ_proxies
 
+from driftwarden.aws.tls import share_session_context
 from driftwarden.compare.lossy_text import restore_text
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.scan.read.access import ReadAccess
@@ -33,18 +35,45 @@ _HELPER_FILE: Final = re.compile(r"(?:node_modules/)?cfn-?response\b.*|package\.
 """CloudFormation adds its cfn-response module to inline code."""
 
 
-def hash_asset(access: ReadAccess, code: Mapping[str, Any]) -> tuple[str, datetime]:
-    """Stream the S3 object that a `Code` property names. botocore errors propagate.
+class AssetHash(NamedTuple):
+    """The hash of an S3 object in the format of `CodeSha256`, and when it was written and requested."""
 
-    Returns:
-        Its hash in the format of `CodeSha256`, and when it was written.
+    digest: str
+    written_at: datetime
+    requested_at: datetime
 
-    Raises:
-        ValueUnavailable: The object is too large.
-    """
-    request = {"Bucket": code["S3Bucket"], "Key": code["S3Key"]}
-    if code.get("S3ObjectVersion"):
-        request["VersionId"] = code["S3ObjectVersion"]
+
+class AssetHashes:
+    """Downloads each asset once. Thread-safe. Use it for only one scan, because assets can be overwritten."""
+
+    def __init__(self) -> None:
+        self._locks: dict[str, threading.Lock] = {}
+        self._hashes: dict[str, AssetHash] = {}
+
+    def load(self, access: ReadAccess, code: Mapping[str, Any], since: datetime | None = None) -> AssetHash:
+        """Return the hash of the S3 object that a `Code` property names. botocore errors propagate.
+
+        Args:
+            access: Sends the request.
+            code: Has `S3Bucket`, `S3Key` and optionally `S3ObjectVersion`.
+            since: Download the object again if its hash is older than this.
+
+        Raises:
+            ValueUnavailable: The object is too large.
+        """
+        request = {"Bucket": code["S3Bucket"], "Key": code["S3Key"]}
+        if code.get("S3ObjectVersion"):
+            request["VersionId"] = code["S3ObjectVersion"]
+        key = repr(request)
+        with self._locks.setdefault(key, threading.Lock()):
+            cached = self._hashes.get(key)
+            if cached is None or (since and cached.requested_at < since):
+                self._hashes[key] = _hash_asset(access, request)
+            return self._hashes[key]
+
+
+def _hash_asset(access: ReadAccess, request: Mapping[str, Any]) -> AssetHash:
+    requested_at = datetime.now(UTC)
     response = access.request("s3", "GetObject", request, access.region)
     digest = hashlib.sha256()
     with closing(response["Body"]) as body:
@@ -52,7 +81,7 @@ def hash_asset(access: ReadAccess, code: Mapping[str, Any]) -> tuple[str, dateti
             raise ValueUnavailable("the asset is larger than a Lambda package can be")
         for chunk in body.iter_chunks(_CHUNK_BYTES):
             digest.update(chunk)
-    return b64encode(digest.digest()).decode(), response["LastModified"]
+    return AssetHash(b64encode(digest.digest()).decode(), response["LastModified"], requested_at)
 
 
 def download_package(access: ReadAccess, url: str, code_hash: str) -> bytes:
@@ -67,6 +96,7 @@ def download_package(access: ReadAccess, url: str, code_hash: str) -> bytes:
     session = URLLib3Session(
         verify=access.clients.ca_bundle or True, proxies=get_environ_proxies(url), timeout=_TIMEOUT_SECONDS
     )
+    share_session_context(session)
     with closing(session):
         response = session.send(request)
         with closing(response.raw) as body:

@@ -11,7 +11,7 @@ import time
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import cache, partial
 from typing import Any, Final
 
@@ -27,7 +27,7 @@ from driftwarden.core.model import StateOrigin
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, hash_asset, match_inline_code
+from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match_inline_code
 from driftwarden.scan.resource.code_gaps import CODE_PATH, build_gap, replace_gaps
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
@@ -70,7 +70,7 @@ def verify_code(
         if stored and stored.declaration == check.declaration:
             check = stored
         try:
-            return _add_difference(result, _update_check(scanner.access, result, check, deadline))
+            return _add_difference(result, _update_check(scanner, result, check, deadline))
         except (BotoCoreError, ClientError, ValueUnavailable, HTTPError) as error:
             if check is not stored and _is_modified(result, scanner.state.origin):
                 check = check.model_copy(update={"was_modified": True})
@@ -104,9 +104,10 @@ def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
 
 
 def _update_check(
-    access: ReadAccess, result: ResourceScanResult, check: CodeCheck, deadline: float
+    scanner: ResourceScanner, result: ResourceScanResult, check: CodeCheck, deadline: float
 ) -> CodeCheck:
     """Return the check with the live and the expected hash. Download the code only if `check` cannot tell."""
+    access = scanner.access
     record = result.record
     code = result.record.properties["Code"]
     get_function = cache(
@@ -126,12 +127,15 @@ def _update_check(
     if "ZipFile" in code:
         return _check_inline(access, check, str(code["ZipFile"]), get_function())
 
-    expected, written_at = hash_asset(access, code)
-    if expected != live:
+    started_at = datetime.now(UTC)
+    asset = scanner.asset_hashes.load(access, code)
+    if asset.digest != live:
         updated_at = datetime.fromisoformat(get_function()["Configuration"]["LastModified"])
-        if written_at > updated_at:
+        # A deploy during the scan may have replaced the asset after it was hashed for another function.
+        asset = scanner.asset_hashes.load(access, code, since=min(updated_at, started_at))
+        if asset.digest != live and asset.written_at > updated_at:
             raise ValueUnavailable("the asset was overwritten after the function was last updated")
-    return check.model_copy(update={"live_hash": live, "expected_hash": expected})
+    return check.model_copy(update={"live_hash": live, "expected_hash": asset.digest})
 
 
 def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Mapping[str, Any]) -> CodeCheck:

@@ -39,6 +39,7 @@ from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.children import AccountListings, ChildReadContext
+from driftwarden.scan.read.code import AssetHashes
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.definitions import download_definition
 from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
@@ -76,7 +77,8 @@ class _Comparison(NamedTuple):
 class ResourceScanner:
     """Reads and compares the resources of one stack. Thread-safe.
 
-    See `ScanSettings` for the options. `definitions` caches the objects read from S3.
+    See `ScanSettings` for the options. `definitions` caches the objects read from S3. The scanners of
+    one scan share `account_listings` and `asset_hashes`.
     `accepted_captures` is the result of `find_accepted_captures` if the scan follows cdkd.
     """
 
@@ -92,6 +94,7 @@ class ResourceScanner:
     list_members: Callable[[str], Collection[str]] = lambda _: ()
     trusted_accounts: Collection[str] = ()
     account_listings: AccountListings = field(default_factory=AccountListings)
+    asset_hashes: AssetHashes = field(default_factory=AssetHashes)
     definitions: dict[str, str] = field(default_factory=dict, repr=False)
 
     def expand(self, record: ResourceState) -> tuple[ResourceState, tuple[Gap, ...]]:
@@ -188,7 +191,11 @@ class ResourceScanner:
         # A list property can show the same edit as an addition. `cdkd drift` reports the list, so keep it
         # unless the additions count as drift or are to be removed.
         keeps_lists = self.policy.undeclared != "drift" and not self.removes_additions
-        return scan_children(result, children, parent_type, self.context, keeps_lists=keeps_lists)
+        scanned = scan_children(result, children, parent_type, self.context, keeps_lists=keeps_lists)
+        # Like a batch, an account-wide listing may only confirm that nothing changed.
+        if (children.additions or children.foreign) and read.discard_listed_children():
+            return self._scan_children(result, batched=False)
+        return scanned
 
     def _read_and_compare(
         self, record: ResourceState, resolved: ResolvedBaseline, read_context: ReadContext

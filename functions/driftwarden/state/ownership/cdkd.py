@@ -25,6 +25,7 @@ class CdkdDeclarations:
         self._keys = keys
         self._uri = f"s3://{bucket.name}/"
         self.location = self._uri + keys.root
+        self.description = self.location
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other buckets.
         self._list_etags = cache(partial(bucket.list_etags, keys.root))
         self._is_deployment_lock = cache(self._check_lock)

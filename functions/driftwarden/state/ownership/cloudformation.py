@@ -41,6 +41,7 @@ class CloudFormationDeclarations:
 
     def __init__(self, api: StackApi, read_attribute: AttributeReader) -> None:
         self.location = f"cloudformation:{api.region}:{api.clients.account_id}"
+        self.description = api.region
         self._catalog = StackCatalog(api, read_attribute)
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other regions.
         self._list_by_arn = cache(self._catalog.list_by_arn)

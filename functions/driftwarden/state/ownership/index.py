@@ -5,7 +5,6 @@ A scan asks, for example, for the IAM policies of all stacks except the one that
 
 from __future__ import annotations
 
-import math
 import threading
 from collections.abc import Collection
 from typing import Final
@@ -13,8 +12,7 @@ from typing import Final
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, get_error_code
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ForeignResource, StackRef
-from driftwarden.state.ownership.storage import IndexStorage
-from driftwarden.state.ownership.summaries import DeclarationSource, StackSummaries
+from driftwarden.state.ownership.summaries import DeclarationSource, IndexOptions, StackSummaries
 
 LISTING_KEY: Final = ""
 """The key under which `list_failures` reports that the stacks could not be listed."""
@@ -25,19 +23,15 @@ class StackIndex:
 
     Args:
         source: Lists and loads the stacks.
-        storage: Shares the summaries with other processes.
-        timeout: Seconds that all loads together may take. The remaining stacks count as unreadable.
+        options: The storage and the time limit.
 
     Attributes:
         is_denied: Whether the listing was refused, which a retry would not change.
     """
 
-    def __init__(
-        self, source: DeclarationSource, storage: IndexStorage | None = None, timeout: float = math.inf
-    ) -> None:
+    def __init__(self, source: DeclarationSource, options: IndexOptions) -> None:
         self.source = source
-        self._storage = storage
-        self._timeout = timeout
+        self._options = options
         self._lock = threading.RLock()
         self._summaries: StackSummaries | None = None
         self._listing_failure = ""
@@ -99,7 +93,7 @@ class StackIndex:
                 listed = {}
                 self._listing_failure = str(error)
                 self.is_denied = get_error_code(error.__cause__) in NO_REGION_ACCESS_CODES
-            self._summaries = StackSummaries(self.source, listed, self._storage, self._timeout)
+            self._summaries = StackSummaries(self.source, listed, self._options)
         return self._summaries
 
     def _load(self, type_names: Collection[str], excluded: StackRef) -> None:

@@ -6,7 +6,6 @@ only for the types that can reach across regions, such as an IAM policy.
 
 from __future__ import annotations
 
-import math
 import threading
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
@@ -26,8 +25,7 @@ from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.cdkd import CdkdDeclarations
 from driftwarden.state.ownership.declarations import build_deploying_answer
 from driftwarden.state.ownership.index import LISTING_KEY, StackIndex
-from driftwarden.state.ownership.storage import IndexStorage
-from driftwarden.state.ownership.summaries import DeclarationSource
+from driftwarden.state.ownership.summaries import IndexOptions
 
 FUNCTION_TIMEOUT: Final = 240.0
 """Seconds per source that a Lambda function may spend on loading other stacks, out of its 15 minutes."""
@@ -55,8 +53,8 @@ def _read_no_attribute(region: str, record: ResourceState, name: str) -> Any:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OwnershipOptions:
-    """How other stacks are read. See `StackIndex` for `storage` and `timeout`.
+class OwnershipOptions(IndexOptions):
+    """How other stacks are read.
 
     Attributes:
         read_attribute: Reads a live attribute that a template refers to, given (region, resource, name).
@@ -65,8 +63,6 @@ class OwnershipOptions:
 
     read_attribute: Callable[[str, ResourceState, str], Any] = _read_no_attribute
     wait_for_quota: Callable[[str, str], None] | None = None
-    storage: IndexStorage | None = None
-    timeout: float = math.inf
 
 
 class RegionIndexes(NamedTuple):
@@ -136,7 +132,7 @@ class OwnershipLookup:
 
                 api = StackApi(self._clients, region, self._options.wait_for_quota)
                 source = CloudFormationDeclarations(api, self._options.read_attribute)
-                self._regions[region] = self._create_index(source)
+                self._regions[region] = StackIndex(source, self._options)
             return RegionIndexes(self._cdkd, self._regions[region])
 
     def load_remote_indexes(self, ref: StackRef, type_names: Collection[str]) -> list[StackIndex]:
@@ -151,12 +147,9 @@ class OwnershipLookup:
     def _open_bucket(self) -> None:
         try:
             if bucket := self._get_bucket():
-                self._cdkd = [self._create_index(CdkdDeclarations(bucket, self._keys))]
+                self._cdkd = [StackIndex(CdkdDeclarations(bucket, self._keys), self._options)]
         except StateError as error:
             self.bucket_failure = str(error)
-
-    def _create_index(self, source: DeclarationSource) -> StackIndex:
-        return StackIndex(source, self._options.storage, self._options.timeout)
 
 
 @dataclass(frozen=True, slots=True)

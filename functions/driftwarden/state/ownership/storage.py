@@ -3,6 +3,7 @@
 The index says what resources each stack declares.
 
 The object is a cache: any failure only costs requests. Scanners can write it, so no plan or revert reads it.
+A command that only reports does.
 """
 
 import hashlib
@@ -49,9 +50,13 @@ class IndexStorage:
         clients: Clients for the account and region of the bucket.
         bucket_name: The reports bucket.
         account: The account of the indexed stacks.
+        is_read_only: Set for a command, because only scanners may write the index.
     """
 
-    def __init__(self, clients: Clients, bucket_name: str, account: str) -> None:
+    def __init__(
+        self, clients: Clients, bucket_name: str, account: str, *, is_read_only: bool = False
+    ) -> None:
+        self._is_read_only = is_read_only
         self.bucket_name = bucket_name
         self._clients = clients
         self._account = account
@@ -74,13 +79,17 @@ class IndexStorage:
             index.is_newer = error.is_newer
             log.warning("The ownership index of %s %s. The stacks are read instead.", location, error)
         except StateError as error:
-            log.warning("The ownership index was not read: %s", error)
+            # The viewer policy does not allow it, and a command says itself that it reads the stacks.
+            level = logging.DEBUG if self._is_read_only else logging.WARNING
+            log.log(level, "The ownership index was not read: %s", error)
         except (ValueError, orjson.JSONEncodeError):
             log.warning("The ownership index of %s is corrupt and will be rebuilt.", location)
         return IndexContent()
 
     def save(self, location: str, content: IndexContent, merge: Callable[[IndexContent], None]) -> None:
         """Write the content. If another scanner wrote first, `merge` adds that object to `content`."""
+        if self._is_read_only:
+            return
         key = self._build_key(location)
         for _ in range(_MAX_SAVE_ATTEMPTS):
             index = self._stored.setdefault(location, _StoredIndex())

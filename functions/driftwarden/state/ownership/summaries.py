@@ -6,9 +6,11 @@ stack was not deployed since. Only the remaining stacks are loaded from AWS.
 
 from __future__ import annotations
 
+import math
 import random
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
 from functools import partial
 from typing import Final, Protocol
 
@@ -19,6 +21,8 @@ from driftwarden.state.ownership.declarations import StackDeclarations
 from driftwarden.state.ownership.index_format import IndexContent
 from driftwarden.state.ownership.storage import IndexStorage
 
+_MANY_STACKS: Final = 10
+"""Fewer stacks are read in about a second, which is worth neither a search for the index nor a note."""
 _TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
 
 
@@ -30,6 +34,23 @@ away from an index without storage.
 """
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IndexOptions:
+    """Where summaries are stored, and how the remaining stacks are loaded.
+
+    Attributes:
+        storage: Shares the summaries with other processes.
+        find_storage: Replaces `storage` if the listing has many stacks. It may send requests.
+        timeout: Seconds that all loads of one source may take. The remaining stacks count as unreadable.
+        notify: Gets a message before many stacks are loaded.
+    """
+
+    storage: IndexStorage | None = None
+    find_storage: Callable[[], IndexStorage | None] | None = None
+    timeout: float = math.inf
+    notify: Callable[[str], None] | None = None
+
+
 class DeclarationSource(Protocol):
     """The stacks at one location. Failed requests raise StateError."""
 
@@ -38,6 +59,10 @@ class DeclarationSource(Protocol):
     @property
     def location(self) -> str:
         """Identifies the stacks' bucket and prefix, or their account and region."""
+
+    @property
+    def description(self) -> str:
+        """Names the bucket or the region in a message."""
 
     def list_stacks(self) -> Mapping[str, StackDeclarations]:
         """Return the stacks by the S3 URI of their state, or by their ARN, without any resources.
@@ -58,21 +83,22 @@ class StackSummaries:
     Args:
         source: Loads the stacks.
         listed: The result of `source.list_stacks`.
-        storage: Shares the summaries with other processes.
-        timeout: Seconds that all loads together may take. The remaining stacks count as unreadable.
+        options: The storage and the time limit.
     """
 
     def __init__(
         self,
         source: DeclarationSource,
         listed: Mapping[str, StackDeclarations],
-        storage: IndexStorage | None,
-        timeout: float,
+        options: IndexOptions,
     ) -> None:
         self.listed = listed
         self._source = source
-        self._storage = storage
-        self._remaining_seconds = timeout
+        self._storage = options.storage
+        if options.find_storage and len(listed) >= _MANY_STACKS:
+            self._storage = options.find_storage()
+        self._notify = options.notify
+        self._remaining_seconds = options.timeout
         self._content = IndexContent()
         self._failures: dict[str, str] = {}
         if listed:
@@ -162,6 +188,11 @@ class StackSummaries:
 
     def _load_stacks(self, keys: list[str]) -> bool:
         """Load stacks concurrently, and return whether a later check can reuse any of them."""
+        if self._notify and len(keys) >= _MANY_STACKS:
+            self._notify(
+                f"Reading {len(keys):,} other stacks in {self._source.description}, to check whether they "
+                "declare what was found."
+            )
         # Concurrent scanners that run out of time then store different stacks.
         random.shuffle(keys)
         deadline = time.monotonic() + self._remaining_seconds

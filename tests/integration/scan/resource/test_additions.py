@@ -318,10 +318,11 @@ def test_table_stream_policy_is_reported(sandbox: Sandbox, monkeypatch: pytest.M
     assert list_paths(sandbox) == ["StreamPolicy"]
 
 
-@pytest.mark.parametrize(("denied", "expected_requests"), [(False, 1), (True, 5)])
+@pytest.mark.parametrize(("denied", "expected_requests"), [(False, 2), (True, 5)])
 def test_parents_share_an_account_listing_unless_it_is_denied(
     sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, *, denied: bool, expected_requests: int
 ) -> None:
+    """The parent with an addition is also listed directly."""
     add(sandbox, "metric_filter")
     for name in "abc":
         sandbox.client("logs").create_log_group(logGroupName=name)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import pytest
@@ -15,13 +15,13 @@ from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState,
 from driftwarden.scan.stack import scan_stacks
 
 REGION = "eu-west-1"
-NAMES = ("reader", "writer")
+NAMES = (*(f"reader{number}" for number in range(19)), "writer")
 TRUST = {"Version": "2012-10-17", "Statement": []}
 BOUNDARY = {"PermissionsBoundaryArn": "arn:aws:iam::aws:policy/ReadOnlyAccess"}
 
 
 class FakeIam:
-    """Two roles. `bounded` names the one with a permissions boundary; `denied` lists operations."""
+    """Twenty roles. `bounded` names the one with a permissions boundary; `denied` lists operations."""
 
     def __init__(self) -> None:
         self.calls: Counter[str] = Counter()
@@ -60,7 +60,7 @@ def iam(monkeypatch: pytest.MonkeyPatch) -> FakeIam:
     return service
 
 
-def _scan_outcomes() -> list[Outcome]:
+def _scan_outcomes(names: Sequence[str] = NAMES) -> list[Outcome]:
     records = {
         name: ResourceState(
             logical_id=name,
@@ -68,7 +68,7 @@ def _scan_outcomes() -> list[Outcome]:
             physical_id=name,
             properties={"AssumeRolePolicyDocument": TRUST},
         )
-        for name in NAMES
+        for name in names
     }
     origin = StateOrigin(bucket="state", key="state.json", etag="1")
     state = StackState(ref=StackRef("Shop", REGION), version=8, records=records, origin=origin)
@@ -80,18 +80,23 @@ def _scan_outcomes() -> list[Outcome]:
 
 
 def test_two_listings_cover_all_roles(iam: FakeIam) -> None:
-    assert _scan_outcomes() == [Outcome.CLEAN, Outcome.CLEAN]
+    assert _scan_outcomes() == [Outcome.CLEAN] * 20
     assert iam.calls == {"ListRoles": 1, "GetAccountAuthorizationDetails": 1}
+
+
+def test_few_roles_are_read_without_listing_the_account(iam: FakeIam) -> None:
+    assert _scan_outcomes(NAMES[:19]) == [Outcome.CLEAN] * 19
+    assert iam.calls.keys().isdisjoint({"ListRoles", "GetAccountAuthorizationDetails"})
 
 
 def test_added_permissions_boundary_is_detected(iam: FakeIam) -> None:
     iam.bounded = "writer"
-    assert _scan_outcomes() == [Outcome.CLEAN, Outcome.DRIFTED]
+    assert _scan_outcomes() == [Outcome.CLEAN] * 19 + [Outcome.DRIFTED]
     assert iam.calls["GetRole"] == 1
 
 
 @pytest.mark.parametrize("operation", ["ListRoles", "GetAccountAuthorizationDetails"])
 def test_denied_listing_falls_back_to_direct_reads(iam: FakeIam, operation: str) -> None:
     iam.denied, iam.bounded = frozenset({operation}), "writer"
-    assert _scan_outcomes() == [Outcome.CLEAN, Outcome.DRIFTED]
-    assert iam.calls["GetRole"] >= 2
+    assert _scan_outcomes() == [Outcome.CLEAN] * 19 + [Outcome.DRIFTED]
+    assert iam.calls["GetRole"] >= 20

@@ -31,6 +31,9 @@ from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, TagWrite, Write
 
+_MIN_LISTED_PRINCIPALS: Final = 20
+"""A listing returns up to 1,000 of the account's principals, which takes longer than reading a few."""
+
 
 def _build_inline_policies_reader(
     operation: str, name_parameter: str, principals_property: str
@@ -83,6 +86,7 @@ def _build_details_batch(kind: str, **extra_responses: Callable[[Any, Any], Any]
         {"Filter": [kind], "MaxItems": 1000},
         items_path=f"{kind}DetailList",
         item_name=f"{kind}Name",
+        min_resources=_MIN_LISTED_PRINCIPALS,
         response_builders={
             f"ListAttached{kind}Policies": lambda item, _: {
                 "AttachedPolicies": item["AttachedManagedPolicies"]
@@ -105,6 +109,7 @@ def _build_list_batch(kind: str, *joined: str) -> BatchRead:
         {"MaxItems": 1000},
         items_path=f"{kind}s",
         item_name=f"{kind}Name",
+        min_resources=_MIN_LISTED_PRINCIPALS,
         response_builders={f"Get{kind}": lambda item, _: {kind: item}},
         joined_fields={"GetAccountAuthorizationDetails": joined},
         paginate=True,
