@@ -331,7 +331,7 @@ class _DryRun:
         if operation != "PutObject":
             fields |= {"ContentLength": len(body), "LastModified": datetime.now(UTC)}
         if operation == "GetObject":
-            fields["Body"] = StreamingBody(io.BytesIO(body), len(body))  # type: ignore[arg-type]
+            fields["Body"] = StreamingBody(io.BytesIO(body), len(body))
         return _build_response(fields)
 
 
