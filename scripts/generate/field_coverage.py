@@ -41,11 +41,7 @@ EXEMPT_FIELDS: Mapping[str, Mapping[str, str]] = {
         "NotificationConfiguration.TopicARN": "one topic, where the schema allows a list as well",
         "NotificationConfigurations.*.TopicARN": "one topic, where the schema allows a list as well",
     },
-    "AWS::CloudFront::Distribution": {
-        "DistributionConfig.CNAMEs": "legacy form of Aliases",
-        "DistributionConfig.CustomOrigin": "legacy form of Origins",
-        "DistributionConfig.S3Origin": "legacy form of Origins",
-    },
+    "AWS::CloudFront::Distribution": {"DistributionConfig.CNAMEs": "legacy form of Aliases"},
     "AWS::DynamoDB::GlobalTable": {
         "KeySchema": "a list, where the schema allows an object as well",
         "LocalSecondaryIndexes.*.KeySchema": "a list, where the schema allows an object as well",

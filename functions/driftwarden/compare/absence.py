@@ -59,7 +59,7 @@ def _is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext,
         return True
     # AWS never returns some template values. It did return a captured value, so its loss counts.
     if not comparator.baseline_read_from_aws:
-        if _may_be_omitted(prop):
+        if _may_be_omitted(prop) or _is_ignored(comparator, prop):
             return True
         if _is_false_flag(prop, expected) or _is_reset_value(prop, expected):
             return True
@@ -75,9 +75,20 @@ def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
     return prop.is_unread or (prop.is_unknown_field and not comparator.baseline_read_from_aws)
 
 
-@trace_rule("AWS may omit write-only, create-only and deprecated properties.", Verdict.NOT_CHECKED)
+@trace_rule(
+    "AWS omits write-only properties, and Cloud Control may omit create-only and deprecated ones.",
+    Verdict.NOT_CHECKED,
+)
 def _may_be_omitted(prop: PropertyContext) -> bool:
-    return prop.never_read_back or prop.create_only or prop.deprecated
+    if prop.never_read_back:
+        return True
+    return (prop.create_only or prop.deprecated) and not prop.is_read_from_service
+
+
+@trace_rule("AWS ignores this property together with the template's other ones.", Verdict.NOT_CHECKED)
+def _is_ignored(comparator: ValueComparator, prop: PropertyContext) -> bool:
+    is_ignored = prop.spec.ignored_if
+    return is_ignored is not None and is_ignored(comparator.record.properties)
 
 
 @trace_rule("AWS omits flags that are false.", Verdict.DEFAULT)

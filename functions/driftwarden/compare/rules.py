@@ -231,6 +231,11 @@ class PropertyContext:
         return not is_covered or is_within(self.schema_path, self.rules.newer_than_reader)
 
     @cached_property
+    def is_read_from_service(self) -> bool:
+        """Whether our own reader asks for this property, so that a response without it shows its absence."""
+        return self.rules.has_service_reader or self.schema_path[0] in self.rules.supplemented
+
+    @cached_property
     def never_read_back(self) -> bool:
         """Whether this is a credential, or is within a property that AWS never returns."""
         # Booleans such as `ManageMasterUserPassword` are not credentials.

@@ -113,6 +113,8 @@ def is_public_or_cross_account(actual: Any, record: ResourceState, account_id: s
 def _allows_external(statement: Mapping[str, Any], account_id: str | None) -> bool:
     if statement["Effect"] != "Allow":
         return False
+    if "NotPrincipal" in statement:
+        return True
     for principal in iter_strings(statement.get("Principal")):
         if principal == "*" and not statement.get("Condition"):
             return True

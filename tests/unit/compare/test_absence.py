@@ -63,6 +63,37 @@ def test_removed_setting_is_drift(diff: Diff, resource_type: str, template: Any)
     assert diff(resource_type, template, {}).changes
 
 
+@pytest.mark.parametrize(
+    ("resource_type", "name", "value"),
+    [
+        ("AWS::Lambda::Permission", "SourceAccount", "111122223333"),
+        ("AWS::Lambda::LayerVersionPermission", "OrganizationId", "o-a1b2c3d4e5"),
+        ("AWS::RDS::DBInstance", "KmsKeyId", "arn:aws:kms:eu-west-1:111122223333:key/1"),
+        ("AWS::SQS::Queue", "FifoQueue", True),
+        ("AWS::AutoScaling::AutoScalingGroup", "NotificationConfiguration", {"TopicARN": "topic"}),
+    ],
+)
+def test_service_reader_shows_the_loss_of_a_create_only_or_deprecated_value(
+    diff: Diff, resource_type: str, name: str, value: Any
+) -> None:
+    assert [change.path for change in diff(resource_type, {name: value}, {}).changes] == [(name,)]
+
+
+@pytest.mark.parametrize(
+    ("resource_type", "declared", "ignoring", "applying"),
+    [
+        ("AWS::RDS::DBInstance", {"DBName": "shop"}, {"DBClusterIdentifier": "aurora"}, {}),
+        ("AWS::RDS::DBCluster", {"DatabaseName": "shop"}, {"SnapshotIdentifier": "old"}, {}),
+        ("AWS::EC2::SecurityGroupIngress", {"ToPort": 65535}, {"IpProtocol": "-1"}, {"IpProtocol": "tcp"}),
+    ],
+)
+def test_value_that_aws_ignores_may_be_missing(
+    diff: Diff, resource_type: str, declared: Any, ignoring: Any, applying: Any
+) -> None:
+    assert diff(resource_type, declared | ignoring, ignoring).changes == ()
+    assert diff(resource_type, declared | applying, applying).changes
+
+
 def test_removed_field_returned_only_by_service_api_is_drift(diff: Diff) -> None:
     def stream(**extra: Any) -> dict[str, Any]:
         return {"SplunkDestinationConfiguration": {"HECEndpoint": "https://splunk.example.org", **extra}}

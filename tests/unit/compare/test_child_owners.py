@@ -87,6 +87,21 @@ def build_policy(principal: Any) -> dict[str, Any]:
             {"Principal": {"AWS": "arn:aws:iam::222222222222:root"}},
             {"Principal": "*"},
         ),
+        *(
+            (
+                "Lambda::Function",
+                "Lambda::Permission",
+                {"SourceArn": "topic"},
+                {"Effect": "Allow", "Resource": "app", "Condition": {"ArnLike": {"AWS:SourceArn": "topic"}}},
+                edit,
+            )
+            for edit in (
+                {"Effect": "Deny"},
+                {"Resource": "app:*"},
+                {"Condition": {"ArnNotLike": {"AWS:SourceArn": "topic"}}},
+                {"Condition": {"ArnLike": {"AWS:SourceArn": ["topic", "other"]}}},
+            )
+        ),
         (
             "Lambda::Function",
             "Lambda::Url",

@@ -17,6 +17,9 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 
 MAX_DEPTH = 16
 
+STATEMENT_ELEMENTS = ("Condition", "Effect", "NotAction", "NotPrincipal", "NotResource", "Resource")
+"""The parts of a permission's statement that no template can declare."""
+
 each_described_type = pytest.mark.parametrize(
     "resource_type", [spec.name for spec in list_types() if spec.properties]
 )
@@ -28,6 +31,8 @@ def iter_declared_paths(resource_type: str) -> Any:
     # A supplement can read a status that no template declares, such as whether a recorder is running.
     supplemented = spec.supplement.properties if spec.supplement else {}
     for path, prop in spec.properties.items():
+        if spec.to_statement and path in STATEMENT_ELEMENTS:
+            continue
         if (
             not (spec.has_reader or path in supplemented)
             or prop.kind

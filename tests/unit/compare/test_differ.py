@@ -97,9 +97,9 @@ def test_read_only_properties_are_ignored(diff: Diff) -> None:
     )
 
 
-def test_missing_create_only_property_is_not_drift(diff: Diff) -> None:
-    assert diff("AWS::DocDB::DBCluster", {"DBSubnetGroupName": "g"}, {}).changes == ()
-    assert diff("AWS::DocDB::DBCluster", {"DBSubnetGroupName": "g"}, {"DBSubnetGroupName": "h"}).changes
+def test_cloud_control_may_omit_a_create_only_property(diff: Diff) -> None:
+    assert diff("AWS::DAX::Cluster", {"SubnetGroupName": "g"}, {}).changes == ()
+    assert diff("AWS::DAX::Cluster", {"SubnetGroupName": "g"}, {"SubnetGroupName": "h"}).changes
 
 
 def test_defaults_added_to_list_elements_are_ignored(

@@ -135,7 +135,7 @@ def test_rules_of_a_failed_list_match_are_not_reported() -> None:
             [{"Key": "a", "Value": "{{resolve:ssm:name}}"}],
             [{"Key": "a", "Value": "edited"}],
         ),
-        ("AutoScaling::AutoScalingGroup", "AutoScalingGroupName", "omitted", None),
+        ("DAX::Cluster", "SubnetGroupName", "omitted", None),
     ],
 )
 def test_value_that_cannot_be_compared_is_unchecked(kind: str, name: str, state: object, aws: object) -> None:

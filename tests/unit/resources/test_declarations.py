@@ -50,6 +50,10 @@ NON_SCHEMA_PROPERTIES: Mapping[tuple[str, str], str] = {
     ("AWS::Glue::Job", "SourceControlDetails"): "the API returns it, and cdkd captures it",
     ("AWS::IAM::ManagedPolicy", "Tags"): "AWS tags managed policies, the CloudFormation type does not",
     ("AWS::Neptune::DBInstance", "DeletionProtection"): "the API returns it for instances as well",
+    **{
+        ("AWS::Lambda::Permission", name): "an element of the statement, which is read whole"
+        for name in ("Condition", "Effect", "NotAction", "NotPrincipal", "NotResource", "Resource")
+    },
     ("AWS::S3Tables::Table", "Format"): "read back under both names",
     ("AWS::S3Tables::Table", "Name"): "read back under both names",
 }

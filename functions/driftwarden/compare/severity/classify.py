@@ -8,7 +8,7 @@ rating wins. It has the lowest `rank`.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -19,7 +19,7 @@ from driftwarden.compare.severity.access_tags import iter_access_tags
 from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.compare.severity.deletions import classify_deletion
 from driftwarden.compare.severity.leaf_ratings import DEFAULT_SEVERITY, classify_leaves, get_rank
-from driftwarden.compare.severity.preparation import expand_to_policy, prepare_change
+from driftwarden.compare.severity.preparation import expand_to_policy, expand_to_statement, prepare_change
 from driftwarden.compare.severity.rule import filter_controls
 from driftwarden.compare.severity.rules import get_rules_for_path, get_severity_rules
 from driftwarden.compare.severity.values import LABELS, is_unset
@@ -55,7 +55,7 @@ class StackClassifier:
         difference: Difference,
         resource_type: str,
         declared: Properties,
-        others: Iterable[Difference] = (),
+        others: Collection[Difference] = (),
     ) -> Severity:
         """Return the built-in severity, given the resource's expected properties and other differences."""
         if difference.path == ("SqsManagedSseEnabled",):
@@ -66,7 +66,7 @@ class StackClassifier:
             return classify_deletion(resource_type, to_plain_text(declared))
         # Children and copies of rotated secrets are rated where they are found.
         severity = difference.severity or classify_change(
-            difference, resource_type, declared=declared, access_tags=self._access_tags
+            difference, resource_type, declared=declared, access_tags=self._access_tags, others=others
         )
         if self._trusted:
             severity = escalate_foreign_account(difference, severity, self._trusted, self._list_members)
@@ -93,6 +93,7 @@ def classify_change(
     *,
     declared: Properties | None = None,
     access_tags: frozenset[str] = frozenset(),
+    others: Collection[Difference] = (),
 ) -> Severity:
     """Return the highest severity among the parts of a change.
 
@@ -101,7 +102,11 @@ def classify_change(
         resource_type: CloudFormation type name.
         declared: The resource's baseline, needed for standalone traffic rules and session policies.
         access_tags: Tag keys that the stack's policies or backup selections depend on.
+        others: The resource's other differences, needed for a type that is one policy statement.
     """
+    if statement := expand_to_statement(change, resource_type, declared or {}, others):
+        return _classify_property_change(statement, resource_type, declared, access_tags)
+
     children = None
     if len(change.path) > 1:
         children = get_type_rules(resource_type).defined_children.get(str(change.path[0]))

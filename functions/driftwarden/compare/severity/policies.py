@@ -78,10 +78,20 @@ def get_principals(statement: Statement, kind: str = "") -> set[str]:
 
 def restricts_callers(statement: Statement) -> bool:
     """Return whether a condition limits the statement to specific callers."""
-    return any(
+    return _is_limited_to_function_url(statement) or any(
         key in _CALLER_CONDITION_KEYS and all(_is_fixed(key, value) for value in to_list(values))
         for key, values in iter_conditions(statement, only_restricting=True)
     )
+
+
+def _is_limited_to_function_url(statement: Statement) -> bool:
+    """Match the second permission of a function URL. The first, `InvokeFunctionUrl`, decides who can call it.
+
+    Source: Lambda Developer Guide, "Control access to Lambda function URLs".
+    """
+    conditions = dict(iter_conditions(statement, only_restricting=True))
+    is_limited = to_list(conditions.get("lambda:invokedviafunctionurl")) == ["true"]
+    return is_limited and get_actions(statement) == ["lambda:invokefunction"]
 
 
 def iter_conditions(statement: Statement, *, only_restricting: bool = False) -> Iterator[tuple[str, Any]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -10,6 +10,7 @@ from driftwarden.compare.elements import get_property, is_list_element, to_plain
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -22,6 +23,28 @@ def expand_to_policy(change: Difference, declared: Properties | None) -> Differe
     before = replace_value(document, inner, change.expected)
     after = replace_value(document, inner, change.live)
     return Difference(path=path, expected=before, live=after)
+
+
+def expand_to_statement(
+    change: Difference, resource_type: str, declared: Properties, others: Iterable[Difference]
+) -> Difference | None:
+    """Return the change of the whole statement, or None unless the resource is one policy statement.
+
+    All of the resource's differences count. For example, a wildcard principal and a lost condition are public
+    only together.
+    """
+    spec = get_declaration(resource_type)
+    if not (spec and spec.to_statement and change.path):
+        return None
+
+    before = after = declared
+    for item in (*others, change):
+        edit = item.unhashed or item
+        if edit.path:
+            before = replace_value(before, edit.path, edit.expected)
+            after = replace_value(after, edit.path, edit.live)
+    expected, live = (spec.to_statement(to_plain_text(side)) for side in (before, after))
+    return Difference(path=change.path[:1], expected=expected, live=live)
 
 
 def prepare_change(change: Difference, resource_type: str) -> Difference:

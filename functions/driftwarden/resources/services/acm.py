@@ -1,6 +1,6 @@
 """AWS Certificate Manager."""
 
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
@@ -9,6 +9,12 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+
+
+def _sends_no_email(template: Properties) -> bool:
+    """Only email validation keeps the declared options. DNS validation uses them during the deploy."""
+    return template.get("ValidationMethod") == "DNS" or "CertificateAuthorityArn" in template
+
 
 CERTIFICATE = ResourceType(
     name="AWS::CertificateManager::Certificate",
@@ -36,9 +42,14 @@ CERTIFICATE = ResourceType(
         "DomainName": Prop(),
         "DomainValidationOptions": Prop(
             map_items(pick("DomainName", "ValidationDomain")),
+            ignored_if=_sends_no_email,
             kind=ComparisonKind.AT_LEAST,
             evidence="AWS returns an entry for every name on the certificate",
             initial_value=UNKNOWN,
+        ),
+        "DomainValidationOptions.*.ValidationDomain": Prop(
+            ignored_if=_sends_no_email,
+            evidence="DomainValidationOption reference: it is the domain of validation emails",
         ),
         "Id": Prop(unreadable_reason="it is an alias of the ARN that identifies the certificate"),
         "KeyAlgorithm": Prop(),

@@ -121,6 +121,16 @@ def non_empty(convert: ConvertFunction | None = None) -> ConvertFunction:
     return Converter(read=read, write=lambda value: value)
 
 
+def one_or_all(values: list[Any]) -> Any:
+    """Convert a list to a property that has one value: ABSENT, that value, or else the whole list.
+
+    The whole list differs from any declared value, so an added element is not lost.
+    """
+    if len(values) > 1:
+        return values
+    return next(iter(values), ABSENT)
+
+
 def _build_converter(
     read: ConvertFunction, write: ConvertFunction, *parts: ConvertFunction | None
 ) -> ConvertFunction:

@@ -70,6 +70,8 @@ class Prop:
             or the service chooses a value. Not supported inside lists.
         unreadable_reason: Why no read returns the declared value, which is reported as a gap. The property is
             then read only if `response_path` or `read` is set.
+        ignored_if: Given the template's properties, whether AWS ignores the declared value. Only then may a
+            response lack it.
 
     Comparing equivalent values:
         kind: How values are compared.
@@ -126,6 +128,7 @@ class Prop:
     empty: Any = ABSENT
     if_declared: bool = False
     unreadable_reason: str = ""
+    ignored_if: Callable[[Mapping[str, Any]], bool] | None = None
 
     # Comparing equivalent values
     kind: ComparisonMode | None = None
@@ -171,6 +174,7 @@ class Prop:
             self.never_defaulted,
             self.earlier_defaults,
             self.unreadable_reason,
+            self.ignored_if,
             self.rewritten_reason,
             self.successor,
             self.owned_by,
@@ -224,6 +228,11 @@ class Prop:
         if self.default is ABSENT or callable(self.default):
             return self.empty
         return self.default
+
+
+def declares_any(*names: str) -> Callable[[Mapping[str, Any]], bool]:
+    """Build a `Prop.ignored_if` that holds if the template has one of these properties."""
+    return lambda template: any(template.get(name) for name in names)
 
 
 TERRAFORM_SET: Final = Prop(kind=ComparisonKind.SET, evidence=TERRAFORM)

@@ -68,8 +68,8 @@ class ResourceType:
         extra_read_calls: Calls that reader functions make directly (operation, service and action only).
         batches: Requests that read many resources of this type.
         custom_reader: Reads all properties, for types that `calls` cannot describe.
-        supplement: For a type that Cloud Control reads, a reader of properties that it does not return.
         pending: Where the service reports the changes that it has not applied yet.
+        supplement: For a type that Cloud Control reads, a reader of what it omits or returns in part.
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.
@@ -84,6 +84,8 @@ class ResourceType:
             keeps nothing of them that could be edited, so they are no gap.
         immutable: Dotted paths that no API can change, where the schema or `editable.json` says otherwise.
         expansions: Replace the properties that define other values indirectly with those values.
+        to_statement: For a type that is one policy statement, builds it from the properties. A change is then
+            rated by what the whole statement grants.
 
     Comparing with cdkd's capture:
         to_capture_format: By property, converts `(declared, captured)` to the form that cdkd captures.
@@ -152,6 +154,7 @@ class ResourceType:
     deploy_inputs: tuple[str, ...] = ()
     immutable: tuple[str, ...] = ()
     expansions: tuple[Expansion, ...] = ()
+    to_statement: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
 
     # Comparing with cdkd's capture
     to_capture_format: Mapping[str, Callable[[Any, Any], Any]] = field(default_factory=dict)

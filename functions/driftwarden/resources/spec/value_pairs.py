@@ -7,8 +7,8 @@ the pair ("AWS_IAM", "NONE") after someone opens that URL, so the declaration no
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Properties
@@ -20,6 +20,18 @@ from driftwarden.resources.spec.children import (
     ValuePairs,
 )
 from driftwarden.resources.spec.responses import get_path
+
+_CONDITION_PATHS: Final = (
+    "Condition.Value",
+    "EventSourceToken",
+    "FunctionUrlAuthType",
+    "OrganizationId",
+    "PrincipalOrgID",
+    "SourceAccount",
+    "SourceArn",
+    "Statement.Condition",
+)
+_EXACT_OPERATORS: Final = ("ArnEquals", "ArnLike", "Bool", "StringEquals")
 
 
 def pair_fields(*names: str, **renamed: str) -> ValuePairs:
@@ -65,31 +77,45 @@ def pair_sets(*paths: str, camel_case: bool = False, default: str = "") -> Value
 def pair_grant(properties: Properties, statement: Child) -> Iterator[tuple[Any, Any]]:
     """`DeclaredBy.values` for a resource from which the service builds one policy statement.
 
-    The service chooses the form of the principal and the condition operators, so only values are compared.
-
-    Each declared condition value must appear somewhere in the live conditions. It is paired with itself if it
-    does, and otherwise with None, which is a difference.
+    The service chooses the form of the principal and of the conditions, so their values are compared.
     """
     declared = properties.get("Statement", properties)
     for name in ("Action", "Principal"):
         yield _list_grant_values(get_path(declared, name)) or None, _list_grant_values(statement.get(name))
+    if not isinstance(declared, Mapping) or "Policy" in properties:
+        return  # The statement is declared as JSON text.
 
-    conditions = _list_grant_values(statement.get("Condition"))
-    paths = (
-        "SourceArn",
-        "SourceAccount",
-        "PrincipalOrgID",
-        "OrganizationId",
-        "FunctionUrlAuthType",
-        "Condition.Value",
-        "Statement.Condition",
-    )
-    for path in paths:
-        for value in _list_grant_values(get_path(properties, path)):
-            if value in conditions:
-                yield value, value
+    yield declared.get("Effect", "Allow"), statement.get("Effect", "Allow")
+    resources = _list_grant_values(statement.get("Resource"))
+    if "Resource" in declared:
+        yield _list_grant_values(declared["Resource"]), resources
+    elif "NotResource" in statement or len(resources) > 1 or "*" in str(resources):
+        yield "the parent's ARN", resources
+    yield _list_declared_conditions(properties), _list_live_conditions(properties, statement)
+
+
+def _list_declared_conditions(properties: Properties) -> list[str]:
+    values = [get_path(properties, path) for path in _CONDITION_PATHS]
+    if str(properties.get("InvokedViaFunctionUrl")).lower() == "true":
+        values.append("true")
+    return sorted({text for value in values for text in _list_grant_values(value)})
+
+
+def _list_live_conditions(properties: Properties, statement: Child) -> list[str]:
+    """Return the condition values. One under an operator that the declaration cannot have is marked."""
+    declared = get_path(properties, "Statement.Condition")
+    operators = {*_EXACT_OPERATORS, get_path(properties, "Condition.Type")}
+    if isinstance(declared, Mapping):
+        operators = set(declared)
+
+    texts = set()
+    for operator, keys in statement.get("Condition", {}).items():
+        for text in _list_grant_values(keys):
+            if operator in operators:
+                texts.add(text)
             else:
-                yield value, None
+                texts.add(f"{operator} {text}")
+    return sorted(texts)
 
 
 def _list_grant_values(value: Any) -> list[str]:

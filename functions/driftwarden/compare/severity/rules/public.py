@@ -61,23 +61,6 @@ RULES: Final = (
         controls="Lambda.1",
     ),
     BuiltinRule(
-        id="P-RES-SVC",
-        types="Lambda::Permission",
-        paths="SourceArn SourceAccount PrincipalOrgID",
-        when=triggers.becomes_unset,
-        level=SeverityLevel.HIGH,
-        reason="a source restriction was removed (confused deputy risk)",
-        controls="Lambda.1",
-    ),
-    BuiltinRule(
-        id="P-RES-X",
-        types="Lambda::Permission",
-        paths="Principal SourceArn SourceAccount PrincipalOrgID",
-        when=triggers.undirected(triggers.is_changed, "another caller is not a narrower one"),
-        level=SeverityLevel.HIGH,
-        reason="the resource policy grants additional access",
-    ),
-    BuiltinRule(
         id="P-LURL",
         types="Lambda::Url",
         paths="AuthType",

@@ -23,13 +23,15 @@ from driftwarden.resources.spec.writes import as_is
 def _unwrap_items(item: ConvertFunction = as_is, *, enabled: bool = False) -> Converter:
     """Build a converter for `{Quantity, Items}` wrappers. One without `Items` is left unchanged.
 
-    With `enabled`, requests also set the wrapper's `Enabled` flag.
+    With `enabled`, the wrapper has an `Enabled` flag. Its items do not apply while that is false.
     """
 
     def read(wrapper: Any) -> Any:
         has_items = isinstance(wrapper, Mapping) and wrapper.get("Items") is not None
         if not has_items:
             return wrapper
+        if enabled and wrapper.get("Enabled") is False:
+            return []
         return map_items(item)(wrapper["Items"])
 
     def write(values: Any) -> Any:

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import EmptyResponseError
-from driftwarden.resources.spec.sources import DOMAIN_NAMES, LIVE_REVERT, RECORDED, TERRAFORM
+from driftwarden.resources.spec.sources import DOMAIN_NAMES, LIVE_REVERT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -49,6 +49,8 @@ _TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"
 )
 
+
+_LEGACY_ORIGIN = Prop(unreadable_reason="CloudFront returns it as one of Origins", evidence=NOT_IN_RESPONSE)
 
 DISTRIBUTION = ResourceType(
     name="AWS::CloudFront::Distribution",
@@ -88,6 +90,7 @@ DISTRIBUTION = ResourceType(
             refuse="a continuous deployment policy links it to another distribution"
         ),
         "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
+        "DistributionConfig.CustomOrigin": _LEGACY_ORIGIN,
         "DistributionConfig.DefaultCacheBehavior.FunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.DefaultCacheBehavior.LambdaFunctionAssociations": TERRAFORM_SET,
         "DistributionConfig.Enabled": Prop(
@@ -100,6 +103,7 @@ DISTRIBUTION = ResourceType(
         ),
         "DistributionConfig.Origins": Prop(kind=KeyedList(("Id",)), evidence=TERRAFORM),
         "DistributionConfig.Origins.*.OriginCustomHeaders": TERRAFORM_SET,
+        "DistributionConfig.S3Origin": _LEGACY_ORIGIN,
         "DistributionConfig.Staging": Prop(refuse="the staging flag can only be set at creation"),
         "DistributionConfig.WebACLId": Prop(
             never_defaulted=True,

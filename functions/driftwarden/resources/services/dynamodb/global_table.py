@@ -53,6 +53,7 @@ _REPLICAS = CustomWrite(
 
 GLOBAL_TABLE = ParentType(
     name="AWS::DynamoDB::GlobalTable",
+    read_formats={"Replicas": 1},
     attributes={
         "Arn": build_arn_template("dynamodb", "table/{id}"),
         "StreamArn": LiveAttribute(

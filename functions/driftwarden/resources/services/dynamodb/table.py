@@ -139,6 +139,7 @@ _build_setting_call = partial(
 
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
+    read_formats={"KinesisStreamSpecification": 1},
     deploy_inputs=("ImportSourceSpecification",),
     attributes={
         "Arn": build_arn_template("dynamodb", "table/{id}"),

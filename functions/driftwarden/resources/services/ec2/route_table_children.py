@@ -33,8 +33,11 @@ def _get_destination(route: Child) -> str:
 
 
 def _is_implicit_route(route: Child, _: ChildRead) -> bool:
-    """Recognize local and propagated routes, and those of gateway endpoints and VPC Lattice."""
-    if route.get("Origin") in ("CreateRouteTable", "EnableVgwRoutePropagation", "Advertisement"):
+    """Recognize local and propagated routes, and those of gateway endpoints and VPC Lattice.
+
+    The local route counts only while its target is local. ReplaceRoute can send it to a network interface.
+    """
+    if route.get("Origin") in ("EnableVgwRoutePropagation", "Advertisement"):
         return True
     gateway: str = route.get("GatewayId", "")
     if gateway in ("local", "VpcLattice"):
@@ -62,6 +65,12 @@ def _is_floating_route(block: str, file_system: ResourceState, route: Child) -> 
 def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
     route = read.get("child")
     return {"RouteTableId": read.id} | {name: route[name] for name in DESTINATIONS if route.get(name)}
+
+
+def _get_removal_refusal(route: Child) -> str:
+    if route.get("Origin") == "CreateRouteTable":
+        return "the local route cannot be deleted; restore it with `aws ec2 replace-route --local-target`"
+    return ""
 
 
 def _is_internet_route(route: Child) -> bool:
@@ -115,6 +124,7 @@ ROUTE_TABLE_CHILDREN = (
             Write("DeleteRoute", _build_delete_route_request),
             resources=(build_arn_template("ec2", "route-table/{id}"),),
             warning="traffic to the destination takes another route or is dropped",
+            refuse=_get_removal_refusal,
         ),
     ),
 )

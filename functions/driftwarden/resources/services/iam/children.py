@@ -20,6 +20,7 @@ from driftwarden.resources.spec.writes import Write
 _USER: Final = {"UserName": "{id}"}
 _ARNS: Final = ("arn:{partition}:iam::{account}:user/{id}", "arn:{partition}:iam::{account}:user/*/{id}")
 _LIST_KEYS = list_call("ListAccessKeys", _USER, "AccessKeyMetadata")
+_UNUSABLE: Final = ("Expired", "Inactive")
 _GET_LOGIN = Call(
     "GetLoginProfile",
     _USER,
@@ -39,7 +40,7 @@ USER_CHILDREN = (
         name="AccessKeys",
         calls=(_LIST_KEYS,),
         # An inactive key gives no access, and deactivating a key must end its finding.
-        list_children=lambda read: [key for key in read.fetch(_LIST_KEYS) if key["Status"] == "Active"],
+        list_children=lambda read: [key for key in read.fetch(_LIST_KEYS) if key["Status"] not in _UNUSABLE],
         # Reports mask whole key ids.
         identity=lambda key: key["AccessKeyId"][-8:],
         declared_by=(

@@ -58,14 +58,23 @@ def _build_qualified_request(read: ResourceRead) -> dict[str, str]:
 
 
 def _list_permissions(read: ChildRead) -> Iterator[Child]:
-    """List the statements of the function's policy and of each alias's own policy."""
-    for item in parse_statements(read.fetch(_GET_POLICY)):
-        if _parse_qualifier(item.get("Resource", "")) == _LATEST:
-            yield item
+    """List the statements of the function's policy and of each alias's own policy.
+
+    A statement that several of them return is listed once, for the qualifier in its `Resource`.
+    """
+    policies = {_LATEST: parse_statements(read.fetch(_GET_POLICY))}
     for alias in read.fetch(_LIST_ALIASES):
-        for item in parse_statements(read.fetch(_GET_POLICY, Qualifier=alias["Name"])):
-            if _parse_qualifier(item.get("Resource", "")) == alias["Name"]:
-                yield {**item, "Qualifier": alias["Name"]}
+        policies[alias["Name"]] = parse_statements(read.fetch(_GET_POLICY, Qualifier=alias["Name"]))
+
+    for qualifier, statements in policies.items():
+        for statement in statements:
+            named = _parse_qualifier(statement.get("Resource", ""))
+            if named != qualifier and statement in policies.get(named, ()):
+                continue
+            if qualifier == _LATEST:
+                yield statement
+            else:
+                yield {**statement, "Qualifier": qualifier}
 
 
 def _format_permission(qualifier: str, statement_id: str) -> str:

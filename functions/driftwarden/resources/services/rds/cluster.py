@@ -14,7 +14,7 @@ from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import Prop, declares_any
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.sources import LIVE_REVERT, UNDOCUMENTED
@@ -170,7 +170,10 @@ DB_CLUSTER = ParentType(
         "DBSubnetGroupName": Prop(response_path="DBSubnetGroup"),
         "DBSystemId": Prop(),
         "DatabaseInsightsMode": Prop(write=_MODIFY, default="standard", evidence=UNDOCUMENTED),
-        "DatabaseName": Prop(),
+        "DatabaseName": Prop(
+            ignored_if=declares_any("GlobalClusterIdentifier", *common.CLUSTER_SOURCES),
+            evidence="RestoreDBClusterFromSnapshot reference: a copy keeps the databases of its source",
+        ),
         "DeletionProtection": Prop(write=_MODIFY, unset=False, warn=modify.DELETION_PROTECTION_WARNING),
         "Domain": Prop(response_path="DomainMemberships.0.Domain"),
         "DomainIAMRoleName": Prop(response_path="DomainMemberships.0.IAMRoleName"),

@@ -22,6 +22,7 @@ from driftwarden.resources.spec.converters import (
     map_items,
     non_empty,
     number,
+    one_or_all,
     pick,
     pluck,
     tag_list,
@@ -29,7 +30,7 @@ from driftwarden.resources.spec.converters import (
 )
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import Prop, declares_any
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import ScalingRange, SiblingLookup
@@ -65,11 +66,13 @@ def _check_not_cluster_managed(update: ResourceUpdate) -> None:
 
 
 def _get_backup_region(copies: list[dict[str, Any]]) -> Any:
-    if not copies:
-        return ABSENT
-    arn = copies[0]["DBInstanceAutomatedBackupsArn"]
-    return get_arn_region(arn)
+    arns = pluck("DBInstanceAutomatedBackupsArn")(copies)
+    return one_or_all(sorted(set(map(get_arn_region, arns))))
 
+
+_IGNORED: Final = "AWS::RDS::DBInstance reference: it does not apply to cluster members, replicas or restores"
+_FROM_CLUSTER: Final = Prop(ignored_if=declares_any("DBClusterIdentifier"), evidence=_IGNORED)
+_FROM_SOURCE: Final = Prop(ignored_if=declares_any("DBClusterIdentifier", *_SOURCES), evidence=_IGNORED)
 
 _MODIFY: Final = modify.build_write("DBInstance", _check_not_cluster_managed)
 _MODIFY_IMMEDIATELY: Final = modify.build_immediate_write("DBInstance", _check_not_cluster_managed)
@@ -159,7 +162,7 @@ _PROPERTIES: Final = {
         warn=modify.BACKUP_RETENTION_WARNING,
         evidence="CreateDBInstance reference",
     ),
-    "BackupTarget": Prop(),
+    "BackupTarget": _FROM_CLUSTER,
     "CACertificateIdentifier": Prop(
         write=_MODIFY_IMMEDIATELY,
         refuse=modify.UNSET_REFUSAL,
@@ -167,7 +170,7 @@ _PROPERTIES: Final = {
         controlled_by=accept_new_default("rds-ca-2019", "rds-ca-rsa2048-g1"),
         evidence='RDS User Guide, "Rotating your SSL/TLS certificate"',
     ),
-    "CharacterSetName": Prop(),
+    "CharacterSetName": _FROM_SOURCE,
     "CopyTagsToSnapshot": Prop(write=_MODIFY, unset=False),
     "CustomIAMInstanceProfile": Prop(response_path="CustomIamInstanceProfile"),
     "DBClusterIdentifier": Prop(),
@@ -177,7 +180,7 @@ _PROPERTIES: Final = {
         warn=modify.INSTANCE_CLASS_WARNING,
     ),
     "DBInstanceIdentifier": Prop(),
-    "DBName": Prop(),
+    "DBName": _FROM_SOURCE,
     "DBParameterGroupName": Prop(
         response_path="DBParameterGroups.0.DBParameterGroupName",
         write=_MODIFY,
@@ -215,7 +218,7 @@ _PROPERTIES: Final = {
         evidence="CreateDBInstance reference",
     ),
     "Iops": _GP3_PERFORMANCE,
-    "KmsKeyId": Prop(),
+    "KmsKeyId": _FROM_CLUSTER,
     "LicenseModel": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL),
     "ManageMasterUserPassword": common.MANAGED_PASSWORD,
     "MasterUserSecret": Prop(wrap_in("KmsKeyId"), response_path="MasterUserSecret.KmsKeyId"),
@@ -233,7 +236,7 @@ _PROPERTIES: Final = {
         unset=False,
         warn=RevertWarning("no standby takes over when its zone fails", becomes(False, ABSENT)),
     ),
-    "NcharCharacterSetName": Prop(),
+    "NcharCharacterSetName": _FROM_SOURCE,
     "NetworkType": Prop(write=_MODIFY_IMMEDIATELY, unset="IPV4", warn=modify.NETWORK_TYPE_WARNING),
     "OptionGroupName": Prop(
         response_path="OptionGroupMemberships.0.OptionGroupName",
@@ -270,7 +273,7 @@ _PROPERTIES: Final = {
     "StorageType": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
     "Tags": Prop(tag_list, response_path="tags", write=_TAGS),
     "TdeCredentialArn": Prop(),
-    "Timezone": Prop(),
+    "Timezone": _FROM_SOURCE,
     "VPCSecurityGroups": Prop(
         non_empty(pluck("VpcSecurityGroupId")),
         response_path="VpcSecurityGroups",
@@ -309,6 +312,7 @@ _PENDING: Final = PendingValues(
 DB_INSTANCE = ResourceType(
     name="AWS::RDS::DBInstance",
     pending=_PENDING,
+    read_formats={"AutomaticBackupReplicationRegion": 1},
     deploy_inputs=(
         "AllowMajorVersionUpgrade",
         "ApplyImmediately",

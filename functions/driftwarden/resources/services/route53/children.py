@@ -44,7 +44,8 @@ def _is_implicit(record: Child, read: ChildRead) -> bool:
     """Recognize the zone's own NS and SOA records, and ACM's DNS validation records."""
     name = normalize_name(record["Name"])
     if record["Type"] in ("NS", "SOA"):
-        return name == normalize_name(read.get("live.Name", ""))
+        is_apex = name == normalize_name(read.get("live.Name", ""))
+        return is_apex and (record["Type"] == "SOA" or _has_only_assigned_servers(record, read))
 
     target = normalize_name(str(get_path(record, "ResourceRecords.0.Value")))
     return (
@@ -52,6 +53,12 @@ def _is_implicit(record: Child, read: ChildRead) -> bool:
         and name.startswith("_")
         and target.endswith((".acm-validations.aws", ".acm-validations.amazonaws.cn"))
     )
+
+
+def _has_only_assigned_servers(record: Child, read: ChildRead) -> bool:
+    """Compare an NS record with the zone's delegation set. A private zone has none, and is not delegated."""
+    assigned = {normalize_name(name) for name in read.get("main.DelegationSet.NameServers", [])}
+    return not assigned or assigned.issuperset(_list_targets(record))
 
 
 def _get_declared_records(resource: ResourceState) -> list[str]:

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.s3.log_delivery import resolve_log_delivery
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.prop import Prop
@@ -55,6 +56,8 @@ def _restore_canonical_user(statement: Mapping[str, Any], context: ResourceRead)
         return statement
 
     others = {kind: value for kind, value in statement["Principal"].items() if kind != "AWS"}
+    if "CanonicalUser" in others:
+        user = [user, *iter_strings(others["CanonicalUser"])]
     return {**statement, "Principal": {**others, "CanonicalUser": user}}
 
 

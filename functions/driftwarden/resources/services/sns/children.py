@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
 from driftwarden.resources.spec.protocols import ResourceRead
@@ -24,6 +25,8 @@ _DEFAULT_POLICY_ACTIONS: Final = (
     "ListSubscriptionsByTopic",
     "Publish",
 )
+_OWNER_ACTIONS: Final = frozenset(f"sns:{name.lower()}" for name in (*_DEFAULT_POLICY_ACTIONS, "Receive"))
+"""The default policy of an older topic also has `Receive`."""
 PENDING: Final = frozenset({"PendingConfirmation", "pending confirmation"})
 """What SNS returns in place of the ARN of an unconfirmed subscription."""
 CHATBOT_ENDPOINT: Final = "https://global.sns-api.chatbot.amazonaws.com"
@@ -36,6 +39,9 @@ def _is_default_policy(policy: Child, read: ChildRead) -> bool:
         if statement.get("Sid") != "__default_statement_ID" or statement.get("Effect") != "Allow":
             return False
         if statement.get("Principal") != {"AWS": "*"} or statement.get("Condition") not in owner_only:
+            return False
+        actions = {action.lower() for action in iter_strings(statement.get("Action"))}
+        if not actions or not actions <= _OWNER_ACTIONS:
             return False
     return True
 

@@ -52,25 +52,21 @@ def test_permission_is_one_statement_of_functions_policy(
     [
         ("*", "*"),
         ({"Service": "sns.amazonaws.com"}, "sns.amazonaws.com"),
-        ({"AWS": ["arn:aws:iam::111122223333:root", "x"]}, "arn:aws:iam::111122223333:root"),
+        ({"AWS": ["222222222222", "111122223333"]}, ["111122223333", "222222222222"]),
+        ({"Service": "sns.amazonaws.com", "AWS": "*"}, ["*", "sns.amazonaws.com"]),
         ({"Federated": "cognito-identity.amazonaws.com"}, "cognito-identity.amazonaws.com"),
-        ({"CanonicalUser": "x"}, None),
+        ({"CanonicalUser": "x"}, "x"),
     ],
 )
-def test_principal_is_flattened_to_string(
-    responses: StubResponses, read: ResourceReader, principal: object, expected: str | None
+def test_every_principal_is_read(
+    responses: StubResponses, read: ResourceReader, principal: object, expected: object
 ) -> None:
     assert read_permission(responses, read, Principal=principal).get("Principal") == expected
 
 
-def test_lists_in_statement_give_their_first_element(responses: StubResponses, read: ResourceReader) -> None:
-    properties = read_permission(
-        responses,
-        read,
-        Action=["lambda:InvokeFunction", "lambda:GetFunction"],
-        Condition={"StringEquals": {"AWS:SourceArn": ["arn:aws:s3:::b"], "AWS:SourceAccount": ["1"]}},
-    )
-    assert properties == {
+def test_list_of_one_value_is_that_value(responses: StubResponses, read: ResourceReader) -> None:
+    condition = {"StringEquals": {"aws:sourcearn": ["arn:aws:s3:::b"], "AWS:SourceAccount": ["1"]}}
+    assert read_permission(responses, read, Resource=[FUNCTION], Condition=condition) == {
         "FunctionName": "app",
         "Action": "lambda:InvokeFunction",
         "SourceArn": "arn:aws:s3:::b",
@@ -78,11 +74,46 @@ def test_lists_in_statement_give_their_first_element(responses: StubResponses, r
     }
 
 
-def test_false_function_url_condition_is_omitted(responses: StubResponses, read: ResourceReader) -> None:
-    properties = read_permission(
-        responses, read, Condition={"Bool": {"lambda:InvokedViaFunctionUrl": "false"}}
+@pytest.mark.parametrize(
+    "element",
+    [
+        {"Action": ["lambda:GetFunction", "lambda:InvokeFunction"]},
+        {"Effect": "Deny"},
+        {"Resource": f"{FUNCTION}:*"},
+        {"Resource": [FUNCTION, f"{FUNCTION}:live"]},
+        {"NotPrincipal": {"AWS": "111122223333"}},
+        {"NotAction": "lambda:GetFunction"},
+        {"NotResource": FUNCTION},
+        {"Condition": {"StringEqualsIfExists": {"AWS:SourceAccount": "1"}}},
+    ],
+)
+def test_element_that_no_template_can_declare_is_kept(
+    responses: StubResponses, read: ResourceReader, element: dict[str, Any]
+) -> None:
+    properties = read_permission(responses, read, **element)
+    assert properties == {"FunctionName": "app", "Action": "lambda:InvokeFunction", **element}
+
+
+def test_repeated_statement_id_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
+    responses["lambda:GetPolicy"] = {"Policy": json.dumps({"Statement": [{"Sid": "own"}] * 2})}
+    result = assert_unreadable(read("AWS::Lambda::Permission", "app|own", {"FunctionName": "app"}))
+    assert "2 statements" in result.reason
+
+
+def test_layer_permission_is_completed_from_its_statement(
+    responses: StubResponses, read: ResourceReader
+) -> None:
+    layer = "arn:aws:lambda:eu-central-1:111122223333:layer:tools:1"
+    model = {"LayerVersionArn": layer, "Principal": "*"}
+    responses["cloudcontrol:GetResource"] = {"ResourceDescription": {"Properties": json.dumps(model)}}
+    condition = {"StringEquals": {"aws:PrincipalOrgID": "o-1"}}
+    responses["lambda:GetLayerVersionPolicy"] = build_policy(
+        Principal="*", Resource=layer, Condition=condition
     )
-    assert "InvokedViaFunctionUrl" not in properties
+
+    live = assert_live(read("AWS::Lambda::LayerVersionPermission", f"{layer}#own", model))
+
+    assert live == {**model, "Action": "lambda:InvokeFunction", "OrganizationId": "o-1"}
 
 
 def test_missing_statement_is_deleted(responses: StubResponses, read: ResourceReader) -> None:
