@@ -32,6 +32,7 @@ class Verdict(StrEnum):
     EQUAL = "equal"
     DEFAULT = "default"
     EXPLAINED = "explained"
+    ADOPTED = "adopted"
     NOT_CHECKED = "not checked"
     DIFFERS = "drift"
 

@@ -29,8 +29,8 @@ class Expectation:
         resource: The physical id.
         declared: The template's value at the finding's path.
         deployment: What was deployed: the resource's whole declaration, with the stack's tags.
-        revision: Which update deployed it. It can change while `deployment` stays the same, for example
-            when a deploy sends another NoEcho value.
+        revision: That of the resource's `DeployStamp`. It can change while `deployment` stays the same, for
+            example when a deploy sends another NoEcho value.
         attachments: The resources that attach rules, policies or children to this one.
         captured: The value that cdkd captured at the path.
         acceptance_scope: The resource and its declaration at the path. An acceptance ends if they change.
@@ -55,14 +55,6 @@ class Expectation:
     ignores_undeclared: bool = False
     key_fields: ClassVar[tuple[str, ...]] = ()
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
-
-    def is_deployed_since(self, before: Expectation) -> bool:
-        """Return whether a deploy updated the resource, or one that attaches to it."""
-        return self.is_updated_since(before) or before.attachments != self.attachments
-
-    def is_updated_since(self, before: Expectation) -> bool:
-        """Return whether a deploy updated the resource itself."""
-        return before.revision != self.revision
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

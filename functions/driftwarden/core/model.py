@@ -296,6 +296,7 @@ class FailedOperation:
     """What a failed CloudFormation operation did to one stack. The sets contain logical ids.
 
     Attributes:
+        revision: Changes when another operation fails, even a repeated deletion or rollback.
         is_update: Whether an update of this stack, or its rollback, is unfinished.
         reached: The resources that it updated, or failed to write.
         uncertain: Those that may have been deployed with other properties than the template's.
@@ -305,6 +306,7 @@ class FailedOperation:
         load_versions: Returns the stack as last deployed. If a write failed, also as it was attempted.
     """
 
+    revision: str
     is_update: bool
     reached: frozenset[str]
     uncertain: frozenset[str]

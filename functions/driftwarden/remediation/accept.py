@@ -32,8 +32,8 @@ from driftwarden.remediation.state_edits import (
     plan_edit,
 )
 from driftwarden.remediation.write.scope import is_requested
-from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, rescan_resource
 from driftwarden.secrets import Redactor

@@ -25,6 +25,8 @@ from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.explanation import Explanation, build_explanation
 from driftwarden.scan.resource.result import ResourceScanResult
 
+ORIGIN_SOURCE: Final = "scan/snapshots/origin.py"
+"""The `Explanation.source` of a decision about whether a deploy set a value."""
 _UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
 _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
@@ -40,14 +42,33 @@ _REASONS_BY_CAUSE: Final = {
 def explain_result(result: ResourceScanResult) -> list[Explanation]:
     """Return the decision about each value of a resource that was scanned with `records_decisions`."""
     root = get_root_context(result.record.resource_type)
-    decisions = _merge(_collect_decisions(result, root))
+    origins = list(_iter_origins(result))
+    adopted_paths = [item.path for item in origins if item.verdict is Verdict.ADOPTED]
+    # The snapshot has an adopted value, so the comparison calls it equal.
+    decisions = [
+        item
+        for item in _merge(_collect_decisions(result, root))
+        if not (item.verdict is Verdict.EQUAL and is_within(item.path, adopted_paths))
+    ]
 
     printed = {item.path: item.printed_path or result.mask_path(item) for item in result.differences}
     explanations = []
     for decision in decisions:
         path = printed.get(decision.path) or result.mask_path(Difference(path=decision.path))
         explanations.append(build_explanation(format_path(path), root, decision))
+    for origin in origins:
+        path = printed.get(origin.path) or result.mask_path(Difference(path=origin.path))
+        explanations.append(Explanation(format_path(path), origin.verdict, origin.rule, ORIGIN_SOURCE))
     return sorted(explanations)
+
+
+def _iter_origins(result: ResourceScanResult) -> Iterator[Decision]:
+    """Yield why a deploy explains a value, or does not. An adopted value that changed again has no reason."""
+    differing = [item.path for item in result.differences]
+    differing += [result.mask_path(item) for item in result.differences]
+    for item in result.origins:
+        if (item.verdict is Verdict.DIFFERS) == overlaps(item.path, differing):
+            yield item
 
 
 def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[Decision]:
@@ -68,7 +89,8 @@ def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> lis
     # The other elements of a list that differs have no decisions, but were compared, so we skip the list.
     differing_lists = [item.parent.path for item in result.differences if item.parent]
     live = _use_declared_names(result, root)
-    unchecked_paths = _iter_unchecked((), live, from_rules, skipped={*result_paths, *differing_lists})
+    decided = {*result_paths, *differing_lists, *(item.path for item in result.origins)}
+    unchecked_paths = _iter_unchecked((), live, from_rules, skipped=decided)
     unchecked = [Decision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
     return [*from_result, *from_rules, *unchecked]
 

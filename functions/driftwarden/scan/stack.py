@@ -22,7 +22,6 @@ from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
-from driftwarden.scan.evaluate.unsettled import exclude_unsettled
 from driftwarden.scan.outcomes import is_unsettled, iter_unread, log_outcomes
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.code import verify_code
@@ -30,6 +29,7 @@ from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_sources import read_other_sources, register_unneeded_secrets
+from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
@@ -158,7 +158,7 @@ def rescan_resource(
     (result,) = _compare_with_snapshot(scanner, [result], settings)
     (result,) = _verify_results(scanner, [result])
     if not settings.includes_unsettled:
-        result = exclude_unsettled(result)
+        result = exclude_unsettled(result, strict=settings.strict)
     return _create_evaluator(scanner, settings, RuleUsage()).evaluate(result)
 
 
@@ -295,7 +295,7 @@ def _evaluate_stack(
     included = found
     if not settings.includes_unsettled:
         # A failed cdkd update may have changed these properties, so list them as not compared.
-        included = [exclude_unsettled(result) for result in found]
+        included = [exclude_unsettled(result, strict=settings.strict) for result in found]
     results = tuple(map(evaluator.evaluate, included))
     unread = [evaluator.evaluate(r) for r in iter_unread(state) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)

@@ -42,19 +42,6 @@ def digest_declaration(record: ResourceState, path: Path) -> str:
     return digest_value(declared)
 
 
-def digest_revision(record: ResourceState) -> str:
-    """Return a digest that changes when a deploy updates the resource.
-
-    cdkd records no time per resource, and also writes its state for other resources and for `--accept`. Its
-    updates show only in the declaration and in what it records about the secrets that it sent.
-    """
-    if record.deployed_at:
-        return digest_value(str(record.deployed_at))
-    declared = {name: digest_declaration(record, (name,)) for name in record.properties}
-    versions = {token: item.versions for token, item in record.provenance.items()}
-    return digest_value([declared, versions, record.no_echo_macs])
-
-
 def mask_declaration(record: ResourceState, name: str) -> Any:
     """Return a declared property, or ABSENT, without credentials that a digest exposes to guessing."""
     declared = record.properties.get(name, ABSENT)

@@ -29,8 +29,8 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.sender import RevertTimeouts
-from driftwarden.scan.evaluate.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource

@@ -1,7 +1,6 @@
 """Turn differences into findings: rate them, apply rules and acceptances, and redact them.
 
-First, `unsettled.py` turns the differences that a failed cdkd deploy may explain into gaps. `evaluation.py`
-then runs these steps for each resource:
+`evaluation.py` runs these steps for each resource:
 
 1. Rate each difference, and name the custom resources that may have made it (`custom_resources.py`,
    `mentions.py`).

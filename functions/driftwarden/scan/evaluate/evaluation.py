@@ -35,11 +35,11 @@ from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.evaluate.finding_ids import assign_ids
 from driftwarden.scan.evaluate.identifiers import add_identifiers
 from driftwarden.scan.evaluate.rules import RuleMatcher
-from driftwarden.scan.evaluate.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.evaluate.warnings import iter_file_warnings, iter_ownership_warnings, iter_tool_warnings
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.unsettled import UNSETTLED_REASON, find_unsettled
 from driftwarden.scan.snapshots.acceptances import list_acceptances
 from driftwarden.secrets.findings import exposes_credential
 

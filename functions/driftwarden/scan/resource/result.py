@@ -43,7 +43,9 @@ class ResourceScanResult:
         code_hash: A function's `CodeSha256`. Empty if the read returned none, and None if the read failed.
         code_check: Set once the code was compared with the template (see `code.py`).
         is_failure_checked: Whether `snapshots/failed_stacks.py` has removed what a failed operation explains.
+        unsettled_paths: The differences that a failed cdkd update may explain. Set by the same step.
         decisions: Why the other values are not differences, if the scanner `records_decisions`.
+        origins: Why a deploy explains a changed value, or does not (see `snapshots/origin.py`).
         removal_blocker: Why the resource's undeclared values must not be removed, or "".
         secret_values: The live values at secret paths.
         without_snapshot: The differences before the comparison with a snapshot, or None if there was none.
@@ -66,7 +68,9 @@ class ResourceScanResult:
     code_hash: str | None = None
     code_check: CodeCheck | None = None
     is_failure_checked: bool = False
+    unsettled_paths: tuple[Path, ...] = field(default=(), repr=False)
     decisions: tuple[Decision, ...] = field(default=(), repr=False)
+    origins: tuple[Decision, ...] = field(default=(), repr=False)
     removal_blocker: str = ""
     secret_values: tuple[str, ...] = field(default=(), repr=False)
     without_snapshot: tuple[Difference, ...] | None = field(default=None, repr=False)

@@ -14,4 +14,6 @@ load the hashes of known secrets (`secret_hashes.py`), and then run `diff.py` fo
    (`failed_stacks.py`), and what AWS is still applying (`pending.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`updates.py`, `acceptances.py`, `correct_values.py`).
+
+Steps 1 to 4 only find the evidence of a deploy. `origin.py` decides whether that explains a changed value.
 """

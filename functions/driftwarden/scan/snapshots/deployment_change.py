@@ -24,6 +24,7 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_captured_by_scanner, is_declared
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, OpenFinding
+from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.redeclared import exclude_open_finding, restore_open_elements
 from driftwarden.scan.snapshots.template_change import TemplateChange
 from driftwarden.scan.snapshots.unexplained_values import UnexplainedValueFinder
@@ -43,12 +44,15 @@ class DeploymentChange:
     new: DeploymentSnapshot
     encoder: ValueEncoder
 
-    def apply(self, result: ResourceScanResult, context: ComparisonContext) -> DeploymentSnapshot:
+    def apply(
+        self, result: ResourceScanResult, context: ComparisonContext, origins: OriginFinder
+    ) -> DeploymentSnapshot:
         """Return the new deployment, with the earlier values that the deploy does not explain.
 
         Args:
             result: The scan of the new deployment.
             context: The resource's stack.
+            origins: Decides which values the deploy explains.
         """
         record = self.encoder.record
         template = TemplateChange(record.resource_type, self.old, self.new)
@@ -56,8 +60,17 @@ class DeploymentChange:
         template_paths = _list_template_paths(record, result, open_paths)
 
         # 1. Keep the earlier values that the deploy did not set.
-        finder = UnexplainedValueFinder(self.old, self.new, template, open_paths, self.encoder)
-        earlier = finder.find(template_paths, context)
+        finder = UnexplainedValueFinder(
+            old=self.old,
+            new=self.new,
+            template=template,
+            open_paths=open_paths,
+            encoder=self.encoder,
+            result=result,
+            context=context,
+            origins=origins,
+        )
+        earlier = finder.find(template_paths)
         observed = self.new.observed
         for path, value in (earlier.in_scanner_capture | earlier.in_cdkd_capture).items():
             observed = replace_value(observed, path, value)
@@ -74,7 +87,7 @@ class DeploymentChange:
 
         # A field that AWS introduced after this date is no edit. The date moves only with an update.
         schema_date = self.old.schema_date
-        if template.changed_properties or self.old.deployed_at != self.new.deployed_at:
+        if template.changed_properties or self.new.is_updated_since(self.old):
             schema_date = self.new.schema_date
         return self.new.model_copy(
             update={

@@ -30,15 +30,38 @@ from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema import get_schema_date
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.capture import drop_declared
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import DeploymentSnapshot, DeployStamp, ResourceSnapshot
+from driftwarden.scan.snapshots.template_change import count_declared_fields
 from driftwarden.secrets.aliases import get_aliases
 from driftwarden.secrets.digests import digest_declaration, digest_value, mask_declaration
+
+
+def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
+    """Return the stamp of the deploy that a stack's state shows for a resource."""
+    declarations = {name: digest_declaration(record, (name,)) for name in record.properties}
+    if record.deployed_at:
+        deployed_at = record.deployed_at.isoformat()
+        revision = digest_value(str(record.deployed_at))
+    else:
+        # cdkd records no time per resource, and also writes its state for other resources and for `--accept`.
+        # Its updates show only in the declaration and in what it records about the secrets that it sent.
+        deployed_at = ""
+        versions = {token: item.versions for token, item in record.provenance.items()}
+        revision = digest_value([declarations, versions, record.no_echo_macs])
+    return DeployStamp(
+        state_etag=origin.etag,
+        identity=identify_resource(record, origin),
+        revision=revision,
+        deployed_at=deployed_at,
+        declarations=declarations,
+    )
 
 
 def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploymentSnapshot:
     """Summarize the template and capture of `encoder.record`. `read` is the scanner's part of the capture."""
     record = encoder.record
-    declarations = {name: digest_declaration(record, (name,)) for name in record.properties}
+    stamp = build_stamp(record, origin)
+    declarations = stamp.declarations
     root = get_root_context(record.resource_type)
     parts = {}
     for name in declarations:
@@ -54,16 +77,11 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
         # Cloud Control omits some declared settings, so only an earlier capture shows that one was removed.
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
 
-    deployed_at = ""
-    if record.deployed_at:
-        deployed_at = record.deployed_at.isoformat()
     captured_by = "scanner" if record.observed is None else "cdkd"
     return DeploymentSnapshot(
-        state_etag=origin.etag,
-        identity=identify_resource(record, origin),
-        deployed_at=deployed_at,
-        declarations=declarations,
+        **stamp.model_dump(),
         parts=parts,
+        declared_fields=count_declared_fields(record),
         observed=encoder.encode({**read, **undeclared}),
         captured_by=captured_by,
         schema_date=get_schema_date(),

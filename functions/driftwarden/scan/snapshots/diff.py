@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from driftwarden.compare.explain import Decision, Verdict
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import Outcome, Path, ResourceState
 from driftwarden.core.property_paths import get_value
@@ -24,20 +25,37 @@ from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
+from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, describe_internal_error
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.acceptances import iter_ended
 from driftwarden.scan.snapshots.correct_values import digest_correct_values
 from driftwarden.scan.snapshots.deployments import identify_resource, replace_captured
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import (
+    DeploymentSnapshot,
+    FailureSnapshot,
+    RecordedOrigin,
+    ResourceSnapshot,
+)
 from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
-from driftwarden.scan.snapshots.failed_stacks import exclude_failure_effects
+from driftwarden.scan.snapshots.failed_stacks import (
+    FailureFilter,
+    get_last_deployed,
+    identify_failure,
+    select_snapshot,
+)
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.outdated_values import mark_outdated_values
 from driftwarden.scan.snapshots.pending import PendingDeploy, is_stabilizing
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
-from driftwarden.scan.snapshots.updates import forget_values, record_code, record_ended_acceptances
+from driftwarden.scan.snapshots.updates import (
+    forget_values,
+    record_code,
+    record_ended_acceptances,
+    record_origins,
+)
 
 if TYPE_CHECKING:
     from driftwarden.scan.cloudtrail.event_history import EventHistory
@@ -70,6 +88,7 @@ class SnapshotDiffer:
         self, results: Sequence[ResourceScanResult], stored: Mapping[str, ResourceSnapshot]
     ) -> list[ResourceDiff]:
         """Apply `diff` to each result, and check the functions' code. `stored` is keyed by logical id."""
+        stored = self._select_snapshots(stored)
         diffs = [_run_step(self.diff, result, stored.get(result.record.logical_id)) for result in results]
         verified = self._verify_code(diffs, stored)
 
@@ -89,27 +108,40 @@ class SnapshotDiffer:
             return self._diff_unread(result, stored)
         record = self.scanner.state.records[result.record.logical_id]
         encoder = ValueEncoder(record, result.resolved_baseline, self.hasher)
-        stored = self._follow_pending(result, stored).adopt_applied(result)
-        expected = ExpectedValuesBuilder(self.scanner, self.findings, self.now).build(result, stored, encoder)
+        origins = OriginFinder(self._rater)
+        stored = self._follow_pending(result, stored, origins).adopt_applied(result)
+        builder = ExpectedValuesBuilder(self.scanner, self.findings, origins, self.now)
+        expected = builder.build(result, stored, encoder)
 
-        comparison = ReadComparison(result, expected, self.scanner, self.findings)
+        comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
         if comparison.needs_rescan():
             rescanned = self.scanner.scan_resource(expected.record)
             if rescanned.live is None:
                 return ResourceDiff(rescanned, stored)
-            comparison = ReadComparison(rescanned, expected, self.scanner, self.findings)
+            comparison = ReadComparison(rescanned, expected, self.scanner, self.findings, origins)
 
         earlier = _get_deployment(stored)
         compared = comparison.compare(earlier, self.now, saves_snapshots=self.saves_snapshots)
-        if not self._is_deployed_as_declared(record) or is_stabilizing(result, self.scanner):
-            # The deploy is running or has failed, so these values must not become expected.
+        if self._is_changing(result):  # These values must not become expected.
             return ResourceDiff(compared.result, stored or create_snapshot(self.now))
 
-        was_deployed = earlier is not None and earlier.state_etag != self.scanner.state.origin.etag
-        separated = self._side_effect_filter.separate(
-            compared.result, expected.snapshot.side_effects, encoder, was_deployed=was_deployed
-        )
-        return ResourceDiff(separated.result, _build_next_snapshot(expected, compared, separated))
+        separated = SeparatedSideEffects(compared.result)
+        if self._side_effect_filter and self._is_deployed_as_declared(record):
+            was_deployed = earlier is not None and earlier.state_etag != self.scanner.state.origin.etag
+            separated = self._side_effect_filter.separate(
+                compared.result, expected.snapshot.side_effects, encoder, origins, was_deployed=was_deployed
+            )
+        snapshot = _build_next_snapshot(expected, compared, separated)
+        snapshot = record_origins(snapshot, origins.origins, separated.result, self.now)
+        return ResourceDiff(separated.result, snapshot)
+
+    def _select_snapshots(self, stored: Mapping[str, ResourceSnapshot]) -> dict[str, ResourceSnapshot]:
+        state = self.scanner.state
+        selected = dict(stored)
+        for name, snapshot in stored.items():
+            if name in state.records:
+                selected[name] = select_snapshot(snapshot, identify_failure(state, state.records[name]))
+        return selected
 
     def _verify_code(
         self, diffs: Sequence[ResourceDiff], stored: Mapping[str, ResourceSnapshot]
@@ -137,17 +169,20 @@ class SnapshotDiffer:
     ) -> ResourceDiff:
         """Check the open findings, and complete `snapshot`, which `diff` built to succeed `stored`."""
         if snapshot and result.resolved_baseline:
-            pending = self._follow_pending(result, stored)
+            pending = self._follow_pending(result, stored, OriginFinder(self._rater))
             result = pending.separate_edits(result, self.now)
             snapshot = snapshot.model_copy(update={"pending": pending.select_deployed(result)})
 
-        open_paths = self.findings.list_open_paths(result)
-        without_failure_effects = exclude_failure_effects(self.scanner, result, stored, open_paths)
-        checked, retained_paths = self.findings.check(without_failure_effects)
+        filtered, failure = self._exclude_failure_effects(result, stored)
+        checked, retained_paths = self.findings.check(filtered)
         if snapshot is None:
             return ResourceDiff(checked, None)
 
         next_snapshot = self._complete_snapshot(snapshot, checked, retained_paths)
+        if not self._is_changing(result):
+            next_snapshot = next_snapshot.model_copy(update={"failure": failure})
+        if self.scanner.records_decisions:
+            checked = replace(checked, origins=(*checked.origins, *map(_to_decision, snapshot.origins)))
         if next_snapshot.deployment:
             checked = replace(
                 checked, ended_acceptances=frozenset(next_snapshot.deployment.ended_acceptances)
@@ -155,6 +190,27 @@ class SnapshotDiffer:
         if self.saves_snapshots and checked.resolved_baseline:
             checked = mark_outdated_values(checked, stored, self.scanner.state)
         return ResourceDiff(checked, next_snapshot)
+
+    def _exclude_failure_effects(
+        self, result: ResourceScanResult, stored: ResourceSnapshot | None
+    ) -> tuple[ResourceScanResult, FailureSnapshot | None]:
+        """Return the result without what a failed deploy left, and the record of that for the next scan."""
+        if not identify_failure(self.scanner.state, result.record):
+            return result, None
+        failure_filter = FailureFilter(
+            scanner=self.scanner,
+            result=result,
+            rater=self._rater,
+            stored=stored,
+            open_paths=self.findings.list_open_paths(result),
+            hasher=self.hasher,
+        )
+        failure = failure_filter.build_snapshot()
+        if failure and not self._is_deployed_as_declared(result.record):
+            before = get_last_deployed(stored or create_snapshot(self.now))
+            before = before.model_copy(update={"correct_values": None, "failure": None})
+            failure = failure.model_copy(update={"last_deployed": before})
+        return failure_filter.apply(), failure
 
     def _complete_snapshot(
         self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[Path]
@@ -164,18 +220,15 @@ class SnapshotDiffer:
         snapshot = forget_values(snapshot, retained_paths, result.record)
         if result.code_check:
             snapshot = record_code(snapshot, result.code_check)
-        if not state.is_stable:
-            return snapshot
-
-        if result.live is not None and self.scanner.policy.undeclared != "ignore":
+        if state.is_stable and result.live is not None and self.scanner.policy.undeclared != "ignore":
             snapshot = record_ended_acceptances(snapshot, iter_ended(state, result))
-        if self.saves_snapshots and result.resolved_baseline:
+        if self.saves_snapshots and result.resolved_baseline and not self._is_deploying:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
             digests = digest_correct_values(result, encoder, self.scanner.context)
             snapshot = snapshot.model_copy(update={"correct_values": digests})
         return snapshot
 
-    def _follow_pending(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> PendingDeploy:
+    def _follow_pending(self, result: ResourceScanResult, stored: ResourceSnapshot | None, origins: OriginFinder) -> PendingDeploy:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
         record = self.scanner.state.records[result.record.logical_id]
         return PendingDeploy(
@@ -183,14 +236,30 @@ class SnapshotDiffer:
             encoder=ValueEncoder(record, result.resolved_baseline, self.hasher),
             stored=stored,
             open_paths=self.findings.list_open_paths(result),
+            origins=origins,
         )
 
     @cached_property
-    def _side_effect_filter(self) -> SideEffectFilter:
-        return SideEffectFilter(self.scanner, self.findings, self.history, self.events, self.now)
+    def _rater(self) -> DifferenceRater:
+        return DifferenceRater(self.scanner)
+
+    @cached_property
+    def _side_effect_filter(self) -> SideEffectFilter | None:
+        if not (self.history and self.events and self.scanner.state.deployment_started_at):
+            return None
+        return SideEffectFilter(self.scanner, self.findings, self._rater, self.history, self.events, self.now)
+
+    @property
+    def _is_deploying(self) -> bool:
+        state = self.scanner.state
+        return not (state.is_stable or state.failed_operation)
+
+    def _is_changing(self, result: ResourceScanResult) -> bool:
+        """Return whether a deploy is running, or AWS is still applying one in express mode."""
+        return self._is_deploying or is_stabilizing(result, self.scanner)
 
     def _is_deployed_as_declared(self, record: ResourceState) -> bool:
-        """Return whether a read can become the snapshot. That includes what a failed deletion left."""
+        """Return whether the template was applied to a resource. A failed deletion does not change that."""
         if operation := self.scanner.state.failed_operation:
             return not operation.is_update and record.logical_id not in operation.uncertain
         return self.scanner.state.is_stable
@@ -237,6 +306,11 @@ def _build_next_snapshot(
             "foreign_policies": policies,
         }
     )
+
+
+def _to_decision(origin: RecordedOrigin) -> Decision:
+    verdict = Verdict.ADOPTED if origin.is_adopted else Verdict.DIFFERS
+    return Decision(origin.path, verdict, f"{origin.reason} The scan of {origin.at} decided that.")
 
 
 def _get_deployment(snapshot: ResourceSnapshot | None) -> DeploymentSnapshot | None:

@@ -19,14 +19,38 @@ MAX_SECRET_HASHES: Final = 500
 StoredPath: TypeAlias = Annotated[tuple[str | int, ...], Field(min_length=1)]
 
 
-class DeploymentSnapshot(ExtensibleModel):
-    """A summary of a resource's state entry, for comparison with the entry after the next deploy.
+class DeployStamp(ExtensibleModel):
+    """Identifies the last deploy of a resource. A scan compares two stamps to see whether there was another.
 
     Attributes:
+        state_etag: Changes with each deploy of the stack.
         identity: Digest of the physical id and the create-only properties. It changes on replacement.
+        revision: Changes when a deploy updates the resource. Empty if release 0.6.0 stored the stamp.
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
         declarations: Digest of each declared top-level property.
-        parts: Digest of each of their parts (see `deployments.py`), by the digest of its path.
+    """
+
+    state_etag: str
+    identity: str
+    revision: str = ""
+    deployed_at: str = ""
+    declarations: dict[str, str]
+
+    def may_be_updated_since(self, before: "DeployStamp") -> bool:
+        """Return whether a deploy may have written the resource. cdkd can do that without a new revision."""
+        return (self.deployed_at or self.state_etag) != (before.deployed_at or before.state_etag)
+
+    def is_updated_since(self, before: "DeployStamp") -> bool:
+        """Return whether a deploy has written the resource."""
+        return self.may_be_updated_since(before) and self.revision != before.revision
+
+
+class DeploymentSnapshot(DeployStamp):
+    """A stamp, with the details for a comparison with the resource after its next deploy.
+
+    Attributes:
+        parts: Digest of each part of a declared property (see `deployments.py`), by the digest of its path.
+        declared_fields: How often the template sets each field (see `template_change.py`).
         observed: The capture: the trusted undeclared values after the deploy (see `capture.py`).
         captured_by: `cdkd` if the state has a capture, or else `scanner`.
         schema_date: The date of the bundled schemas when the capture was taken.
@@ -36,11 +60,8 @@ class DeploymentSnapshot(ExtensibleModel):
         ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
     """
 
-    state_etag: str
-    identity: str
-    deployed_at: str = ""
-    declarations: dict[str, str]
     parts: dict[str, str] = Field(default={})
+    declared_fields: dict[str, int] = Field(default={})
     observed: dict[str, Any] | None
     captured_by: str = ""
     schema_date: date = date.min
@@ -92,18 +113,18 @@ class UnresolvedSnapshot(ExtensibleModel):
         expected: Hash of the value that was adopted, at the time `since`.
         last_seen: Hash of the value in the last scan.
         declaration: Digest of the template at that path, when the expected value was last live.
-        deployed_at: In the last scan, CloudFormation's time of the resource, or the ETag of cdkd's state.
-        revision: The resource's `digest_revision` in that scan.
+        deployed_at: Always empty. The command of release 0.6.0 rejects an entry without this field.
+        follows_update: A deploy has updated the resource since the value was last read.
         is_unverified: A deploy since the expected value was last live may have replaced it.
-        read_format: The sum of the format numbers that applied to the property in that scan.
+        read_format: The sum of the format numbers that applied to the property in the last scan.
     """
 
     expected: str
     last_seen: str
     since: str
     declaration: str
-    deployed_at: str
-    revision: str = ""
+    deployed_at: str = ""
+    follows_update: bool = False
     is_unverified: bool = False
     read_format: int = 0
 
@@ -120,6 +141,43 @@ class ForeignPolicySnapshot(ExtensibleModel):
     revision: str = ""
 
 
+class RecordedOrigin(ExtensibleModel):
+    """Why the scan at the time `at` adopted a changed value, or reported it although there was a deploy."""
+
+    key_fields = ("path",)
+
+    path: StoredPath
+    is_adopted: bool
+    reason: str
+    at: Timestamp
+
+
+class FailureValue(ExtensibleModel):
+    """A difference in a failed stack: the hash of its live value, and the name of its `DeployEvidence`."""
+
+    key_fields = ("path", "hash")
+
+    path: tuple[str | int, ...]
+    hash: str
+    evidence: str
+
+
+class FailureSnapshot(ExtensibleModel):
+    """What the scans of a resource have seen since a deploy failed (see `failed_stacks.py`).
+
+    Attributes:
+        revision: Identifies the failed deploy.
+        unread_paths: What none of these scans could compare, or what was pending in all of them.
+        last_deployed: During an unfinished update, the snapshot from before it. The next deploy is compared
+            with that one, because the template of a failed update may not have been applied.
+    """
+
+    revision: str
+    values: tuple[FailureValue, ...] = ()
+    unread_paths: tuple[tuple[str | int, ...], ...] = ()
+    last_deployed: "ResourceSnapshot | None" = None
+
+
 class ResourceSnapshot(ExtensibleModel):
     """The expected values of one resource. Secrets are stored as HMACs.
 
@@ -131,6 +189,8 @@ class ResourceSnapshot(ExtensibleModel):
         stack_tags: The (property, key) of each stack tag that the resource has had.
         correct_values: Digests of the live values without a finding (see `correct_values.py`), if recorded.
         pending: The values that a deploy set and AWS has not applied yet, by property (see `pending.py`).
+        origins: The reasons that `explain` prints.
+        failure: Set while the last deploy is a failed one.
     """
 
     captured_at: str = Field(pattern=r"^\d{4}-[\d:TZ-]+$")
@@ -143,6 +203,8 @@ class ResourceSnapshot(ExtensibleModel):
     stack_tags: tuple[tuple[str, str], ...] = ()
     correct_values: dict[str, str] | None = None
     pending: dict[str, Any] = Field(default={})
+    origins: tuple[RecordedOrigin, ...] = ()
+    failure: FailureSnapshot | None = None
 
 
 class StackSnapshot(VersionedModel):

@@ -23,7 +23,13 @@ from driftwarden.scan.snapshots.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.deployments import describe_deployment
 from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.updates import follow_stack_tags, update_read_formats
+from driftwarden.scan.snapshots.origin import OriginFinder
+from driftwarden.scan.snapshots.updates import (
+    complete_stamp,
+    follow_deploy,
+    follow_stack_tags,
+    update_read_formats,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,10 +55,11 @@ class ExpectedValues:
 
 @dataclass(frozen=True)
 class ExpectedValuesBuilder:
-    """Works on one stack. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
+    """Works on one resource. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
 
     scanner: ResourceScanner
     findings: OpenFindingChecker
+    origins: OriginFinder
     now: str
 
     def build(
@@ -88,7 +95,7 @@ class ExpectedValuesBuilder:
                 encoder, origin, read_capture(result, record)
             )
 
-        old = stored.deployment
+        old = complete_stamp(stored, stored.deployment, record, origin)
         if old.read_formats != get_read_formats(record):
             changed = self.findings.list_open_paths(result)
             if stored.side_effects:
@@ -102,7 +109,11 @@ class ExpectedValuesBuilder:
         if old.identity != new.identity:  # The resource was replaced.
             return create_snapshot(self.now), new
         change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
-        return stored, change.apply(result, self.scanner.context)
+        deployment = change.apply(result, self.scanner.context, self.origins)
+        failure = self.scanner.state.failed_operation
+        if failure and record.logical_id in failure.undeleted:
+            return stored, deployment  # The deletion has changed the resource's time, but it updates nothing.
+        return follow_deploy(stored, old, deployment, record), deployment
 
 
 def create_snapshot(now: str) -> ResourceSnapshot:

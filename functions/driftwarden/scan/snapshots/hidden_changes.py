@@ -103,7 +103,7 @@ def _compare_values(
             # other keys, so keep the unmatched ones too.
             if old or (value.change.live is ABSENT and unmatched_keys):
                 for kept_key in sorted(stored.keys() & {key, *unmatched_keys}):
-                    changes.entries[kept_key] = checker.carry_over(stored[kept_key])
+                    changes.entries[kept_key] = _clear_update(stored[kept_key])
                 changes.hashed_paths.append(path)
                 changes.detects_edit[path] = True
         elif has_live_value(value) or (old and is_removed(value, result)):
@@ -117,6 +117,11 @@ def _compare_values(
             if check.difference:
                 changes.differences.append(check.difference)
     return changes
+
+
+def _clear_update(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
+    """Keep an uncompared hash. The value was read, so a past deploy explains no later value."""
+    return entry.model_copy(update={"follows_update": False})
 
 
 def _add_possibly_hidden(

@@ -1,7 +1,7 @@
 """Compares one hidden value, such as that of a NoEcho parameter, with the hash that an earlier scan stored.
 
-The first value that a scan reads is expected. Another one becomes expected only after a deploy that updated
-the resource, and only if it is not critical and not the value of an open finding.
+The first value that a scan reads is expected. Another one becomes expected only if a deploy updated the
+resource, and `find_origin` takes that as its explanation.
 
 For example, three scans read A, B and B. The stored entry keeps the hash of A as `expected`, and has that of
 B as `last_seen`. B stays a finding even after a deploy, because it was live before. A value C that first
@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
 
 from driftwarden.compare.elements import get_element
 from driftwarden.core.difference import Difference
@@ -21,13 +20,13 @@ from driftwarden.core.model import Path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
-from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import UnresolvedSnapshot
 from driftwarden.scan.snapshots.hidden_values import HiddenValue
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.secrets import MASK
-from driftwarden.secrets.digests import digest_declaration, digest_revision
+from driftwarden.secrets.digests import digest_declaration
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,6 +50,7 @@ class HashChecker:
 
     encoder: ValueEncoder
     scanner: ResourceScanner
+    origins: OriginFinder
     open_finding_paths: Sequence[Path]
     now: str
 
@@ -70,10 +70,6 @@ class HashChecker:
             return self._record_as_expected(value)
         return self._compare(old, value)
 
-    def carry_over(self, old: UnresolvedSnapshot) -> UnresolvedSnapshot:
-        """Keep an uncompared hash. Update its revision, so that a past deploy explains no later value."""
-        return old.model_copy(update={"revision": self._revision})
-
     def _is_change_explained(
         self, old: UnresolvedSnapshot, value: HiddenValue, result: ResourceScanResult
     ) -> bool:
@@ -82,12 +78,12 @@ class HashChecker:
         had_drifted = old.expected != old.last_seen
         if old.read_format != self._sum_read_formats(path) and not had_drifted:
             return True
-        # A value that was already reported stays an edit, even after a deploy.
-        if self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths):
-            return False
-        # cdkd's `deployed_at` changes with any deploy of the stack, but `revision` only with this resource.
-        is_updated = old.deployed_at != self._deployed_at and old.revision != self._revision
-        return is_updated and not DifferenceRater(self.scanner).is_critical(result, value.change)
+
+        evidence = DeployEvidence.NONE
+        if old.follows_update:
+            evidence = DeployEvidence.RESOURCE_UPDATED
+        is_reported = self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths)
+        return self.origins.find(result, [value.change], evidence, is_reported=is_reported).is_deploy
 
     def _record_as_expected(self, value: HiddenValue) -> HashCheck:
         path = value.change.path
@@ -109,12 +105,11 @@ class HashChecker:
         if self._matches(old.expected, value):
             return HashCheck(entry=entry, used_earlier_hash=True)
 
-        may_be_deployed = old.is_unverified or old.deployed_at != self._deployed_at
         drifted = entry.model_copy(
             update={
                 "expected": old.expected,
                 "declaration": old.declaration,
-                "is_unverified": may_be_deployed,
+                "is_unverified": old.is_unverified,
             }
         )
         difference = self._build_difference(value, drifted)
@@ -138,9 +133,6 @@ class HashChecker:
             last_seen=live_hash,
             since=since,
             declaration=self._digest_declaration(path),
-            deployed_at=self._deployed_at,
-            revision=self._revision,
-            is_unverified=False,
             read_format=self._sum_read_formats(path),
         )
 
@@ -174,11 +166,3 @@ class HashChecker:
     def _sum_read_formats(self, path: Path) -> int:
         """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
         return sum(n for name, n in get_read_formats(self.encoder.record).items() if name in (path[0], "*"))
-
-    @cached_property
-    def _revision(self) -> str:
-        return digest_revision(self.encoder.record)
-
-    @property
-    def _deployed_at(self) -> str:
-        return str(self.encoder.record.deployed_at or self.scanner.state.origin.etag)

@@ -6,7 +6,7 @@ policy, and suppress the difference if one of these holds:
 
 - This is the first read of the policy.
 - The policy still has the stored hash.
-- The other stack was deployed since the last scan, and the policy is neither critical nor already a finding.
+- The other stack was deployed since the last scan, and `find_origin` takes that as the explanation.
 
 A policy with more wildcards than its template is never suppressed.
 
@@ -32,10 +32,9 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import ForeignPolicySnapshot
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.secrets.digests import digest_value
 
 _DEPLOYING: Final = "deploying"
@@ -46,7 +45,8 @@ def check_hidden_policies(
     result: ResourceScanResult,
     stored: Mapping[str, ForeignPolicySnapshot],
     encoder: ValueEncoder,
-    scanner: ResourceScanner,
+    context: ComparisonContext,
+    origins: OriginFinder,
 ) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
     """Return the result with the unchanged policies suppressed, and the entries to store."""
     differences = list(result.differences)
@@ -57,7 +57,7 @@ def check_hidden_policies(
             continue
         key = digest_value(result.mask_path(item))
         old = stored.get(key)
-        if trusted := _build_trusted_entry(item, old, result, encoder, scanner):
+        if trusted := _build_trusted_entry(item, old, result, encoder, context, origins):
             entries[key] = trusted
             suppression = Suppression(
                 kind=SuppressionKind.OTHER_STACK, by=f"stack {item.owner_stack}", reason=_REASON
@@ -77,10 +77,11 @@ def _build_trusted_entry(
     old: ForeignPolicySnapshot | None,
     result: ResourceScanResult,
     encoder: ValueEncoder,
-    scanner: ResourceScanner,
+    context: ComparisonContext,
+    origins: OriginFinder,
 ) -> ForeignPolicySnapshot | None:
     """Return the entry to store if the live policy is taken to be the other stack's, or else None."""
-    revision = _find_revision(item, result, scanner.context)
+    revision = _find_revision(item, result, context)
     if not revision:
         return None
     live_hash = encoder.hash(_list_statements(item.live), is_secret=True)
@@ -93,8 +94,10 @@ def _build_trusted_entry(
     entry = ForeignPolicySnapshot(expected=live_hash, revision=revision)
     if old is None or old.expected == live_hash:
         return entry
-    was_deployed = old.revision not in ("", revision)
-    if was_deployed and not DifferenceRater(scanner).is_critical(result, item):
+    evidence = DeployEvidence.NONE
+    if old.revision not in ("", revision):
+        evidence = DeployEvidence.OWNER_DEPLOYED
+    if origins.find(result, [item], evidence).is_deploy:
         return entry
     return None
 

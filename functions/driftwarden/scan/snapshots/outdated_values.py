@@ -13,7 +13,7 @@ from typing import Final
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Kind, RedactedResource, StackReport, counts_as_drift
-from driftwarden.core.model import ABSENT, Outcome, ResourceState, StackState
+from driftwarden.core.model import ABSENT, Outcome, StackState
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.correct_values import (
     NONE_CORRECT,
@@ -23,7 +23,8 @@ from driftwarden.scan.snapshots.correct_values import (
     get_nonempty_values,
 )
 from driftwarden.scan.snapshots.deployments import identify_resource
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.document import ResourceSnapshot
+from driftwarden.scan.snapshots.origin import Change, DeployEvidence, find_origin
 from driftwarden.secrets.digests import digest_declaration
 from driftwarden.secrets.redact import Redactor
 
@@ -33,25 +34,42 @@ _REASON: Final = "a deploy is running, and the last scan before it found this va
 def mark_outdated_values(
     result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
 ) -> ResourceScanResult:
-    """Return the result with its `outdated_paths`, given the snapshot of the last stable scan."""
-    if not (result.differences and stored and stored.deployment) or stored.correct_values is None:
-        return result
-    record = state.records[result.record.logical_id]
-    deployment = stored.deployment
-    if deployment.identity != identify_resource(record, state.origin):
-        return result
-
+    """Return the result with its `outdated_paths`, given the snapshot of the last scan outside a deploy."""
     paths = []
     for item in result.differences:
-        if item.suppression or not was_correct(item, result, stored.correct_values):
+        if item.suppression:
             continue
-        if not _is_applied(record, str(item.path[0]), deployment):
+        evidence = find_earlier_value(item, result, stored, state)
+        if find_origin(Change(), evidence).is_deploy:
             paths.append(item.path)
     return replace(result, resource=replace(result.resource, outdated_paths=tuple(paths)))
 
 
+def find_earlier_value(
+    item: Difference, result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState
+) -> DeployEvidence:
+    """Return proof if a live value was correct before the deploy, and the deploy has not replaced it yet."""
+    if not (stored and stored.deployment) or stored.correct_values is None:
+        return DeployEvidence.NONE
+    if not was_correct(item, result, stored.correct_values):
+        return DeployEvidence.NONE
+    record = state.records[result.record.logical_id]
+    before = stored.deployment
+    if identify_resource(record, state.origin) != before.identity:
+        return DeployEvidence.NONE
+
+    # A rollback restores the old value. It moves `resolved_at` back to the creation of the stack.
+    is_updated = False
+    if before.deployed_at and record.resolved_at:
+        is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
+    name = item.path[:1]
+    if is_updated and digest_declaration(record, name) != before.declarations.get(str(name[0]), ""):
+        return DeployEvidence.NONE
+    return DeployEvidence.CORRECT_BEFORE
+
+
 def has_digest(stored: ResourceSnapshot, name: str) -> bool:
-    """Return whether the last stable scan recorded a property's correct value, or that it was unset."""
+    """Return whether the snapshot has a property's correct value, or that it was unset."""
     return (
         stored.correct_values is not None
         and stored.correct_values.get(build_property_key(name)) != NONE_CORRECT
@@ -81,7 +99,7 @@ def omit_outdated_values(report: StackReport, redactor: Redactor) -> StackReport
 
 
 def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[str, str]) -> bool:
-    """Return whether the last stable scan recorded a difference's live value, or its absence, as correct."""
+    """Return whether the snapshot records a difference's live value, or its absence, as correct."""
     name = str(item.path[0])
     digests = correct.get(build_property_key(name))
     attached = correct.get(build_attachments_key(name), "")
@@ -94,14 +112,3 @@ def was_correct(item: Difference, result: ResourceScanResult, correct: Mapping[s
     if item.parent:
         parts.append(item.live)
     return any(digest_unordered(part) in f"{digests} {attached}" for part in parts)
-
-
-def _is_applied(record: ResourceState, name: str, before: DeploymentSnapshot) -> bool:
-    """Return whether CloudFormation has written a property's new value, so that the old one is an edit.
-
-    A rollback does not count, because it moves `resolved_at` back to the creation of the stack.
-    """
-    if not (before.deployed_at and record.resolved_at):
-        return False
-    is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
-    return is_updated and digest_declaration(record, (name,)) != before.declarations.get(name, "")

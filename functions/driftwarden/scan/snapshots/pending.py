@@ -26,7 +26,7 @@ from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values
-from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.capture import is_captured_by_scanner, read_capture
@@ -58,6 +58,7 @@ class PendingDeploy:
     encoder: ValueEncoder
     stored: ResourceSnapshot | None
     open_paths: Sequence[Path]
+    origins: OriginFinder
 
     def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:
         """Return the stored snapshot, which expects the values that AWS has applied since the last scan."""
@@ -68,13 +69,18 @@ class PendingDeploy:
         if spec := get_declaration(result.record.resource_type):
             applied |= {name for name, sources in spec.derived_from.items() if applied.intersection(sources)}
         for name in sorted(applied):
-            if not overlaps((name,), self.open_paths):
+            change = Difference(path=(name,), live=get_value(result.live, (name,)))
+            if self._is_from_deploy(result, change, DeployEvidence.PENDING_APPLIED):
                 snapshot = self._expect_live_value(snapshot, result, name)
         return snapshot
 
     def separate_edits(self, result: ResourceScanResult, now: str) -> ResourceScanResult:
         """Report the edits among the pending differences, and suppress what an express deploy explains."""
-        edits = [item for item in result.pending_differences if self._is_edit(result, item)]
+        edits = []
+        for item in result.pending_differences:
+            if not self._is_from_deploy(result, item, self._find_pending_evidence(result, item)):
+                edits.append(item)
+
         suppression = Suppression(
             kind=SuppressionKind.OTHER_STACK,
             reason="value that AWS is still changing after a deploy in express mode",
@@ -82,7 +88,7 @@ class PendingDeploy:
         )
         differences = []
         for item in result.differences:
-            if self._awaits_stabilization(result, item):
+            if self._is_from_deploy(result, item, self._find_express_evidence(result, item)):
                 differences.append(replace(item, suppression=suppression))
             else:
                 differences.append(item)
@@ -98,26 +104,33 @@ class PendingDeploy:
                 deployed[name] = encoded
         return deployed
 
-    def _is_edit(self, result: ResourceScanResult, item: Difference) -> bool:
-        """Return whether someone changed the live value, although the expected one is pending."""
+    def _is_from_deploy(self, result: ResourceScanResult, item: Difference, evidence: DeployEvidence) -> bool:
+        is_reported = overlaps(item.path, self.open_paths)
+        return self.origins.find(result, [item], evidence, is_reported=is_reported).is_deploy
+
+    def _find_pending_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
+        """Return the evidence for a live value whose pending replacement is the expected one."""
         if overlaps(item.path, self.open_paths):
-            return True
+            return DeployEvidence.NONE
         name = str(item.path[0])
         if self.stored is None or not has_digest(self.stored, name) or self._was_correct(result, item):
-            return False
+            return DeployEvidence.EXPECTED_IS_PENDING
         # One deploy can have applied the live value, before another one scheduled the pending value.
-        return not self._may_be_deployed(result, name) or self._is_critical(result, item)
+        if self._may_be_deployed(result, name):
+            return DeployEvidence.PROPERTY_CHANGED
+        return DeployEvidence.NONE
 
-    def _awaits_stabilization(self, result: ResourceScanResult, item: Difference) -> bool:
-        """Return whether a difference is the value from before an express deploy, or a step of a creation."""
-        if item.suppression or overlaps(item.path, self.open_paths):
-            return False
-        # With a pending value, it is known what the resource will have.
-        if not is_stabilizing(result, self.scanner) or item.path[0] in apply_pending_values(result):
-            return False
+    def _find_express_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
+        """Return the evidence that a value is from before an express deploy, or a step of a creation."""
+        if item.suppression or not is_stabilizing(result, self.scanner):
+            return DeployEvidence.NONE
+        if item.path[0] in apply_pending_values(result):  # It is known what the resource will have.
+            return DeployEvidence.NONE
         if self.stored is None or self.stored.deployment is None:
-            return not self._is_critical(result, item)
-        return self._was_correct(result, item)
+            return DeployEvidence.STILL_CREATING
+        if self._was_correct(result, item):
+            return DeployEvidence.CORRECT_BEFORE
+        return DeployEvidence.NONE
 
     def _may_be_deployed(self, result: ResourceScanResult, name: str) -> bool:
         """Return whether a deploy since the last scan can have changed a property."""
@@ -126,19 +139,19 @@ class PendingDeploy:
         old = self.stored.deployment
         new = describe_deployment(self.encoder, self.scanner.state.origin, {})
         is_hidden = overlaps((name,), result.resource.unknown_paths)
-        if old.identity != new.identity or (is_hidden and old.deployed_at != new.deployed_at):
+        if old.identity != new.identity or (is_hidden and new.is_updated_since(old)):
             return True
         return name in TemplateChange(result.record.resource_type, old, new).changed_properties
 
     def _expect_live_value(
         self, snapshot: ResourceSnapshot, result: ResourceScanResult, name: str
     ) -> ResourceSnapshot:
-        """Return a snapshot that expects a property's live value, unless that is critical."""
+        """Return a snapshot that expects a property's live value."""
         record = self.encoder.record
         path = (name,)
         deployment = snapshot.deployment
         live = get_value(result.live, path)
-        if deployment is None or self._is_critical(result, Difference(path=path, live=live)):
+        if deployment is None:
             return snapshot
 
         observed = deployment.observed
@@ -165,6 +178,3 @@ class PendingDeploy:
         if self.stored is None or self.stored.correct_values is None:
             return False
         return was_correct(item, result, self.stored.correct_values)
-
-    def _is_critical(self, result: ResourceScanResult, item: Difference) -> bool:
-        return DifferenceRater(self.scanner).is_critical(result, item)

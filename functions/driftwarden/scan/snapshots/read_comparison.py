@@ -24,6 +24,7 @@ from driftwarden.scan.snapshots.hidden_changes import HiddenChanges, excuse_unav
 from driftwarden.scan.snapshots.hidden_hashes import HashChecker
 from driftwarden.scan.snapshots.hidden_policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.origin import OriginFinder
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,11 +51,13 @@ class ReadComparison:
         expected: ExpectedValues,
         scanner: ResourceScanner,
         findings: OpenFindingChecker,
+        origins: OriginFinder,
     ) -> None:
         self._result = result
         self._expected = expected
         self._scanner = scanner
         self._findings = findings
+        self._origins = origins
         captured = expected.deployment.observed or {}
         self._capture = CaptureComparison(
             captured, expected.record, result, expected.encoder, scanner.context
@@ -89,6 +92,7 @@ class ReadComparison:
         checker = HashChecker(
             encoder=encoder,
             scanner=self._scanner,
+            origins=self._origins,
             open_finding_paths=self._expected.still_open_paths,
             now=now,
         )
@@ -96,7 +100,7 @@ class ReadComparison:
         with_hidden_changes = self._add_hidden_changes(hidden, saves_snapshots=saves_snapshots)
         with_all_changes = self._add_capture_changes(with_hidden_changes)
         with_checked_policies, policies = check_hidden_policies(
-            with_all_changes, snapshot.foreign_policies, encoder, self._scanner
+            with_all_changes, snapshot.foreign_policies, encoder, self._scanner.context, self._origins
         )
         return ComparedRead(
             result=self._add_decisions(with_checked_policies, earlier),

@@ -15,16 +15,20 @@ from typing import TYPE_CHECKING
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
+from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG
-from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import (
     SideEffects,
 )
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.redeclared import record_open_finding
 
 if TYPE_CHECKING:
@@ -48,12 +52,13 @@ class SeparatedSideEffects:
 
 @dataclass(frozen=True)
 class SideEffectFilter:
-    """Filters the results of one stack. Without both `history` and `events`, every change stays drift."""
+    """Filters the results of one CloudFormation stack. `history` is its finding history."""
 
     scanner: ResourceScanner
     findings: OpenFindingChecker
-    history: FindingHistory | None
-    events: EventHistory | None
+    rater: DifferenceRater
+    history: FindingHistory
+    events: EventHistory
     now: str
 
     def separate(
@@ -61,6 +66,7 @@ class SideEffectFilter:
         result: ResourceScanResult,
         stored: SideEffects | None,
         encoder: ValueEncoder,
+        origins: OriginFinder,
         *,
         was_deployed: bool,
     ) -> SeparatedSideEffects:
@@ -70,6 +76,7 @@ class SideEffectFilter:
             result: The resource's result, with the changes since its snapshot.
             stored: The side effects that an earlier scan left pending.
             encoder: Converts the resource's values to their stored form.
+            origins: Decides which values a deploy can explain.
             was_deployed: Whether the stack was deployed since the snapshot was stored.
         """
         open_paths = self.findings.list_open_paths(result)
@@ -79,14 +86,19 @@ class SideEffectFilter:
         known = []  # Side effects that an earlier scan suppressed.
         new = []  # Changes that first appear after a deploy.
         for item in storable:
-            if stored and record_open_finding(item.path, item, encoder) in stored.changes:
+            is_known = stored is not None and record_open_finding(item.path, item, encoder) in stored.changes
+            if not (is_known or was_deployed) or not self._may_be_derived(result, item):
+                continue
+            # Ask as if CloudTrail showed no other writer. It is searched only if that would be enough.
+            is_reported = not is_known and overlaps(item.path, open_paths)
+            origin = origins.find(result, [item], DeployEvidence.NO_OTHER_WRITER, is_reported=is_reported)
+            if origin.is_deploy and is_known:
                 known.append(item)
-            elif was_deployed and not overlaps(item.path, open_paths):
+            elif origin.is_deploy:
                 new.append(item)
 
         effects = None
-        has_candidates = bool(known or new)
-        if has_candidates and self.scanner.state.deployment_started_at and self._checker:
+        if known or new:
             effects = self._checker.check(known, new, stored, encoder)
         if effects is None:
             return SeparatedSideEffects(result)
@@ -99,14 +111,22 @@ class SideEffectFilter:
             return SeparatedSideEffects(replace(result, differences=remaining), confirmed=found)
         return SeparatedSideEffects(_suppress_until(result, found, recheck_at), pending=effects)
 
+    def _may_be_derived(self, result: ResourceScanResult, change: Difference) -> bool:
+        """Return whether AWS can derive such a change. It derives no code, secret or weaker protection."""
+        if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
+            return False
+        # A protection was weakened if the change is high and undoing it is low. Replacing a parameter group,
+        # for example, is high in both directions.
+        undo = replace(change, expected=change.live, live=change.expected, unhashed=None)
+        levels = [self.rater.rate(result, item).level for item in (change, undo)]
+        return levels != [SeverityLevel.HIGH, SeverityLevel.LOW]
+
     @cached_property
-    def _checker(self) -> SideEffectChecker | None:
+    def _checker(self) -> SideEffectChecker:
         # Imported lazily: most deployments change no undeclared value.
         from driftwarden.scan.snapshots.side_effects import SideEffectChecker
 
-        if self.history and self.events:
-            return SideEffectChecker(self.scanner, self.history, self.events, self.now)
-        return None
+        return SideEffectChecker(self.scanner, self.history, self.events, self.now)
 
 
 def _suppress_until(

@@ -11,20 +11,17 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import shift_timestamp
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
-from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
+from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.document import SideEffects, StackOperation
 from driftwarden.scan.snapshots.other_writers import WriterSearch
@@ -45,9 +42,7 @@ class SideEffectChecker:
         self._state = scanner.state
         self._history = history
         self._now = now
-        account = scanner.access.clients.account_id
-        self._writers = WriterSearch(self._state, events, account)
-        self._classifier = StackClassifier(self._state.records, {account})
+        self._writers = WriterSearch(self._state, events, scanner.access.clients.account_id)
 
     def check(
         self,
@@ -59,20 +54,19 @@ class SideEffectChecker:
         """Return a resource's side effects, or None if its changes are all drift.
 
         Args:
-            known: The changes that are still as in `stored`.
-            new: The changes that only the capture shows, and that appeared across the last deployment.
+            known: The possible side effects that are still as in `stored`.
+            new: Those that only the capture shows, and that appeared across the last deployment.
             stored: What an earlier scan found.
             encoder: The resource's encoder.
         """
         resource = encoder.record
+        changes = list(known)
         try:
-            changes = [change for change in known if self._is_eligible(resource, change)]
-            new_changes = [change for change in new if self._is_eligible(resource, change)]
             extended = None
-            if new_changes:
+            if new:
                 extended = self._add_deployment(resource, stored)
             if extended:
-                changes += new_changes
+                changes += new
             effects = extended or stored
             if not (effects and changes):
                 return None
@@ -107,18 +101,3 @@ class SideEffectChecker:
         end = state.origin.last_modified or start
         operation = StackOperation(start=start, end=end, role=state.deployment_role)
         return SideEffects(since=since, seen_at=self._now, operations=(*earlier, operation))
-
-    def _is_eligible(self, resource: ResourceState, change: Difference) -> bool:
-        """Return whether a change is harmless enough to count as a side effect.
-
-        Code, hashed values, critical changes and weakened protections always count as drift.
-        """
-        if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
-            return False
-        undo = replace(change, expected=change.live, live=change.expected)
-        level = self._classifier.classify(change, resource.resource_type, resource.properties).level
-        opposite = self._classifier.classify(undo, resource.resource_type, resource.properties).level
-        # A protection was weakened if the change is high and undoing it is low. Replacing a parameter group,
-        # for example, is high in both directions.
-        is_weaker = level is SeverityLevel.HIGH and opposite is SeverityLevel.LOW
-        return not (is_weaker or level is SeverityLevel.CRITICAL)

@@ -2,15 +2,23 @@
 
 Some properties have parts that a deploy can change alone. For example, a new value of the environment
 variable A explains nothing about the variable B.
+
+A template also sets values by omission. If it declares a bucket's `PublicAccessBlockConfiguration` for the
+first time, and only with `BlockPublicAcls`, the other three settings are turned off.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterator, Mapping
 from typing import Any
 
+from driftwarden.compare.blocks import is_false_or_empty
+from driftwarden.compare.elements import get_property, has_elements
+from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import index_entries
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
@@ -36,6 +44,10 @@ class TemplateChange:
 
         no_longer_declared = old.declarations.keys() - new.declarations.keys()
         self.overwritten_properties = no_longer_declared | derived.intersection(spec.non_schema_fields)
+
+        self._resource_type = resource_type
+        self._old_fields = old.declared_fields
+        self._new_fields = new.declared_fields
 
         # `parts` is keyed by the digest of a path.
         self._parts = new.parts
@@ -66,10 +78,85 @@ class TemplateChange:
                 elements[key] = before[key]
         return list(elements.values())
 
+    def implies(self, change: Difference, live: Properties) -> bool:
+        """Return whether the new template omits each changed field, and that gives the field its live value.
+
+        A field counts if its declaration was removed, or if its object is declared for the first time. It
+        must then be absent, off, or have its default. `live` has all live properties of the resource.
+        """
+        prop = get_property(self._resource_type, change.path)
+        parent = get_property(self._resource_type, change.path[:-1])
+        if has_elements(parent):
+            prop = parent.element
+        before = list(_iter_plain_fields(prop, change.expected))
+        after = list(_iter_plain_fields(prop, change.live))
+        removed = _subtract(before, after)
+        added = _subtract(after, before)
+        if not all(self._is_newly_omitted(field) for field, _ in (*removed, *added)):
+            return False
+        return all(_is_reset(field, value, live) for field, value in added)
+
+    def _is_newly_omitted(self, prop: PropertyContext) -> bool:
+        path = prop.schema_path
+        keys = [digest_value(path[: depth + 1]) for depth in range(len(path))]
+        own = keys[-1]
+        if self._new_fields.get(own, 0) < self._old_fields.get(own, 0):
+            return True
+        return any((key in self._new_fields) != (key in self._old_fields) for key in keys[:-1])
+
     def _is_part_unchanged(self, path: Path) -> bool:
         """Return whether a path is in a changed property, but in none of the parts that changed."""
         prefixes = (digest_value(path[: depth + 1]) for depth in range(len(path)))
         return path[0] in self._partly_changed_properties and self._changed_parts.isdisjoint(prefixes)
+
+
+def count_declared_fields(record: ResourceState) -> dict[str, int]:
+    """Return how often a template sets each field, by the digest of a schema path such as `Rules.*.Id`."""
+    fields = _iter_fields(get_root_context(record.resource_type), record.properties)
+    return dict(Counter(digest_value(prop.schema_path) for prop, _ in fields if prop.path))
+
+
+def _iter_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[PropertyContext, Any]]:
+    """Yield a value and everything in it. A document or a free-form map counts as one value."""
+    if value is ABSENT:
+        return
+    yield prop, value
+    if isinstance(value, list):
+        for item in value:
+            yield from _iter_fields(prop.element, item)
+    elif _is_container(prop, value):
+        for name, item in value.items():
+            yield from _iter_fields(prop.get_child(name), item)
+
+
+def _iter_plain_fields(prop: PropertyContext, value: Any) -> Iterator[tuple[PropertyContext, Any]]:
+    return ((field, item) for field, item in _iter_fields(prop, value) if not _is_container(field, item))
+
+
+def _is_container(prop: PropertyContext, value: Any) -> bool:
+    return isinstance(value, list) or (isinstance(value, Mapping) and bool(prop.shape.properties))
+
+
+def _subtract(
+    fields: list[tuple[PropertyContext, Any]], others: list[tuple[PropertyContext, Any]]
+) -> list[tuple[PropertyContext, Any]]:
+    """Return the fields without one equal field for each of the `others`."""
+    unmatched = [(prop.schema_path, value) for prop, value in others]
+    remaining = []
+    for prop, value in fields:
+        if (prop.schema_path, value) in unmatched:
+            unmatched.remove((prop.schema_path, value))
+        else:
+            remaining.append((prop, value))
+    return remaining
+
+
+def _is_reset(prop: PropertyContext, value: Any, live: Properties) -> bool:
+    """Return whether a field has the value that it gets if a template omits it."""
+    default = prop.get_initial_value(resource=live)
+    if default is ABSENT:
+        return is_false_or_empty(value)
+    return value in (default, prop.spec.reset_value)
 
 
 def _find_changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> set[str]:

@@ -7,17 +7,22 @@ and the scanner the others. `old.observed` and `new.observed` have the undeclare
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from driftwarden.compare import ComparisonContext, compare
 from driftwarden.compare.type_rules import get_type_rules
-from driftwarden.core.model import ABSENT, Path
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Path, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_captured_by_scanner, is_declared
+from driftwarden.scan.snapshots.capture_comparison import CaptureComparison
 from driftwarden.scan.snapshots.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.template_change import TemplateChange
 from driftwarden.secrets import MASK
 
@@ -29,25 +34,20 @@ class EarlierValues(NamedTuple):
     in_cdkd_capture: dict[Path, Any]
 
 
+@dataclass(frozen=True, kw_only=True)
 class UnexplainedValueFinder:
     """Compares the captures of the resource `encoder.record` from before and after a deploy."""
 
-    def __init__(
-        self,
-        old: DeploymentSnapshot,
-        new: DeploymentSnapshot,
-        template: TemplateChange,
-        open_finding_paths: Sequence[Path],
-        encoder: ValueEncoder,
-    ) -> None:
-        self._old = old
-        self._new = new
-        self._template = template
-        self._open_paths = open_finding_paths
-        self._encoder = encoder
-        self._record = encoder.record
+    old: DeploymentSnapshot
+    new: DeploymentSnapshot
+    template: TemplateChange
+    open_paths: Sequence[Path]
+    encoder: ValueEncoder
+    result: ResourceScanResult
+    context: ComparisonContext
+    origins: OriginFinder
 
-    def find(self, template_paths: Sequence[Path], context: ComparisonContext) -> EarlierValues:
+    def find(self, template_paths: Sequence[Path]) -> EarlierValues:
         """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
         differing = self._list_differing()
         scanner_paths = [path for path in differing if is_captured_by_scanner(self._record, path)]
@@ -58,14 +58,18 @@ class UnexplainedValueFinder:
         cdkd_values = dict(
             self._iter_unexplained(path for path in cdkd_paths if not overlaps(path, template_paths))
         )
-        return EarlierValues(scanner_values, self._drop_equivalent(cdkd_values, context))
+        return EarlierValues(scanner_values, self._drop_equivalent(cdkd_values))
+
+    @property
+    def _record(self) -> ResourceState:
+        return self.encoder.record
 
     def _list_differing(self) -> list[Path]:
         """List the paths at which the two captures differ."""
-        old = self._old.observed
-        new = self._new.observed
+        old = self.old.observed
+        new = self.new.observed
         paths = [path for path in iter_differing_paths(old, new, ()) if get_value(old, path) != MASK]
-        if self._old.captured_by == self._new.captured_by:
+        if self.old.captured_by == self.new.captured_by:
             return paths
 
         # One capture is cdkd's and the other the scanner's, so their formats and fields can differ. Keep only
@@ -85,39 +89,59 @@ class UnexplainedValueFinder:
 
         Someone may have removed them. The new capture alone would suggest that AWS never returns them.
         """
-        if self._old.captured_by != "cdkd":
+        if self.old.captured_by != "cdkd":
             return []
         record = self._record
-        paths = [*self._open_paths, *((name,) for name in self._old.captured_names)]
+        paths = [*self.open_paths, *((name,) for name in self.old.captured_names)]
         declared = [path for path in paths if get_value(record.properties, path) is not ABSENT]
         return [path for path in declared if get_value(record.baseline, path) is ABSENT]
 
     def _iter_unexplained(self, paths: Iterable[Path]) -> Iterator[tuple[Path, Any]]:
         """Yield the earlier value at each of the `paths` that the deploy did not set."""
         for path in paths:
-            captured = get_value(self._new.observed, path)
+            captured = get_value(self.new.observed, path)
             expected = self._get_earlier_value(path)
-            if self._may_be_set_by_deploy(path):
-                expected = self._template.restore_unchanged_parts(path, expected, captured)
+            if path[0] in self.template.changed_properties:
+                deployed = self.template.restore_unchanged_parts(path, expected, captured)
+                if deployed != expected and self._is_adopted(path):
+                    expected = deployed
             if expected != captured:
                 yield path, expected
 
-    def _may_be_set_by_deploy(self, path: Path) -> bool:
-        """Return whether a changed declaration explains a new value at a path.
+    def _is_adopted(self, path: Path) -> bool:
+        """Return the decision of `find_origin` about a value in a property whose declaration changed."""
+        changes = [item for item in self._changes if overlaps(item.path, [path])]
+        evidence = DeployEvidence.PROPERTY_CHANGED
+        # A deploy that writes this very path can replace the value of an open finding. If it leaves that
+        # value, `DeploymentChange` takes it out of the capture.
+        is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
+        is_reported = self._has_open_finding(path) and not is_written
+        if not is_reported and all(self.template.implies(item, self._captured) for item in changes):
+            evidence = DeployEvidence.IMPLIED_BY_TEMPLATE
+        return self.origins.find(self.result, changes, evidence, is_reported=is_reported).is_deploy
 
-        For an open finding, a change elsewhere in its property is not enough.
-        """
-        if path[0] not in self._template.changed_properties:
-            return False
-        if not self._has_open_finding(path):
-            return True
-        return path[0] in self._template.overwritten_properties or is_declared(self._record, path)
+    @cached_property
+    def _changes(self) -> list[Difference]:
+        """What a scan would report if the deploy explained nothing. Declared values are not among them."""
+        earlier = self.new.observed
+        for path in self._list_differing():
+            earlier = replace_value(earlier, path, self._get_earlier_value(path))
+        record = replace(self._record, observed=None, schema_date=self.old.schema_date)
+        result = replace(self.result, live=self._captured)
+        return list(
+            CaptureComparison(earlier or {}, record, result, self.encoder, self.context).iter_changes()
+        )
+
+    @cached_property
+    def _captured(self) -> dict[str, Any]:
+        """The real values of the new capture."""
+        return {**(self.result.live or {}), **(self._record.observed or {})}
 
     def _get_earlier_value(self, path: Path) -> Any:
         """Return the value that was expected before the deploy: the old capture's, or else the template's."""
-        value = get_value(self._old.observed, path)
+        value = get_value(self.old.observed, path)
         if value in (ABSENT, MASK):
-            value = self._encoder.encode_value(path, get_value(self._record.properties, path))
+            value = self.encoder.encode_value(path, get_value(self._record.properties, path))
         if value is ABSENT or not value:
             return value
         is_set_by_other_resources = overlaps(path, get_type_rules(self._record.resource_type).owned_by)
@@ -130,25 +154,25 @@ class UnexplainedValueFinder:
 
         # The deploy may have changed or deleted the resource that attached the earlier value, so expect
         # only what is still there.
-        captured = get_value(self._new.observed, path)
+        captured = get_value(self.new.observed, path)
         if isinstance(value, list) and isinstance(captured, list):
             return [item for item in value if item in captured]
         return captured
 
-    def _drop_equivalent(self, values: Mapping[Path, Any], context: ComparisonContext) -> dict[Path, Any]:
+    def _drop_equivalent(self, values: Mapping[Path, Any]) -> dict[Path, Any]:
         """Keep the earlier values that differ in meaning from cdkd's new capture."""
         if not values:
             return {}
         capture = self._record.baseline
         earlier = capture
         for path, value in values.items():
-            earlier = replace_value(earlier, path, self._encoder.restore(value, get_value(capture, path)))
+            earlier = replace_value(earlier, path, self.encoder.restore(value, get_value(capture, path)))
         # None tells the comparison that a property was unset, so it does not guess whether it is a default.
         earlier = {**dict.fromkeys(capture), **earlier}
-        record = replace(self._record, observed=earlier, schema_date=self._old.schema_date)
-        result = compare(record, earlier, capture, context)
+        record = replace(self._record, observed=earlier, schema_date=self.old.schema_date)
+        result = compare(record, earlier, capture, self.context)
         differing = [change.path for change in (*result.changes, *result.undeclared)]
         return {path: value for path, value in values.items() if overlaps(path, differing)}
 
     def _has_open_finding(self, path: Path) -> bool:
-        return overlaps(path, self._open_paths)
+        return overlaps(path, self.open_paths)

@@ -1,4 +1,4 @@
-"""The updates of a resource's snapshot that need no deploy. Each function returns a copy.
+"""The updates of a resource's snapshot. Each function returns a copy.
 
 `deployment.observed` is the snapshot's capture: the undeclared values that later scans expect. A mask in it
 matches any value. The properties in `record.observed` were captured by cdkd, and the others by the scanner.
@@ -9,16 +9,79 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
+from driftwarden.compare.elements import get_element
 from driftwarden.compare.stack_tags import add_stack_tags, list_live_stack_tags
 from driftwarden.core.code_check import CodeCheck
-from driftwarden.core.model import Path, Properties, ResourceState
-from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.core.model import ABSENT, Path, Properties, ResourceState, StateOrigin
+from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.capture import is_captured_by_scanner
-from driftwarden.scan.snapshots.deployments import merge_values, select_paths
-from driftwarden.scan.snapshots.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.deployments import build_stamp, merge_values, select_paths
+from driftwarden.scan.snapshots.document import (
+    DeploymentSnapshot,
+    DeployStamp,
+    RecordedOrigin,
+    ResourceSnapshot,
+)
+from driftwarden.scan.snapshots.origin import Origin
+from driftwarden.scan.snapshots.template_change import count_declared_fields
+from driftwarden.secrets.digests import digest_value
 from driftwarden.secrets.references import MASK
+
+
+def complete_stamp(
+    snapshot: ResourceSnapshot, deployment: DeploymentSnapshot, record: ResourceState, origin: StateOrigin
+) -> DeploymentSnapshot:
+    """Add the fields that release 0.6.0 did not store. It kept the revision with each hidden value."""
+    if deployment.revision:
+        return deployment
+    stored = (getattr(entry, "revision", "") for entry in snapshot.unresolved.values())
+    revision = next(filter(None, stored), "") or build_stamp(record, origin).revision
+    return deployment.model_copy(
+        update={"revision": revision, "declared_fields": count_declared_fields(record)}
+    )
+
+
+def follow_deploy(
+    snapshot: ResourceSnapshot, old: DeployStamp, new: DeploymentSnapshot, record: ResourceState
+) -> ResourceSnapshot:
+    """Mark the hidden values that a deploy can have changed, and drop the origins that it made obsolete.
+
+    A mark lasts until its value is read, which need not happen in this scan.
+    """
+    marks = {}
+    if new.may_be_updated_since(old):
+        marks["is_unverified"] = True
+    if new.is_updated_since(old):
+        marks["follows_update"] = True
+    unresolved = {key: entry.model_copy(update=marks) for key, entry in snapshot.unresolved.items()}
+
+    def is_watched(path: Path) -> bool:
+        is_captured = get_element(record.resource_type, new.observed, path) is not ABSENT
+        return is_captured or digest_value(path) in {*unresolved, *snapshot.foreign_policies}
+
+    origins = tuple(entry for entry in snapshot.origins if is_watched(entry.path))
+    return snapshot.model_copy(update={"unresolved": unresolved, "origins": origins})
+
+
+def record_origins(
+    snapshot: ResourceSnapshot, found: Mapping[Path, Origin], result: ResourceScanResult, now: str
+) -> ResourceSnapshot:
+    """Store the decisions of this scan. The reason for an edit is kept only while `result` reports it."""
+    if not (found or snapshot.origins):
+        return snapshot
+    reported = [result.mask_path(item) for item in result.differences if not item.suppression]
+    entries = {entry.path: entry for entry in snapshot.origins if entry.path not in found}
+    for path, origin in found.items():
+        # An adopted value can still be reported, for example if CloudTrail shows another writer.
+        if not (origin.is_deploy and overlaps(path, reported)):
+            entries[path] = RecordedOrigin(
+                path=path, is_adopted=origin.is_deploy, reason=origin.reason, at=now
+            )
+    kept = tuple(entry for entry in entries.values() if entry.is_adopted or overlaps(entry.path, reported))
+    return snapshot.model_copy(update={"origins": kept})
 
 
 def forget_values(

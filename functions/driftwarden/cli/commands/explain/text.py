@@ -14,6 +14,7 @@ from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
@@ -21,6 +22,8 @@ from driftwarden.reports.display import format_resource, sort_findings, sort_sup
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.reports.text import format_finding, format_report
+from driftwarden.scan.decisions import ORIGIN_SOURCE
+from driftwarden.scan.explanation import Explanation
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
@@ -53,6 +56,8 @@ def _format_one_finding(whole: ResourceDetails, commands: StackCommands) -> Iter
     suppressed = tuple(sort_suppressed(report.findings))
     yield from _format_scan(replace(report, findings=suppressed), verbose=False)
     yield from _format_missing_finding(details)
+    paths = {format_path(finding.path) for finding in findings}
+    yield from _format_section("DEPLOYS", (row.rule for row in _list_origins(details) if row.path in paths))
     yield from _format_section("WHO", _format_authors(details))
     if findings:
         for item in details.tracked:
@@ -80,6 +85,8 @@ def _format_whole_resource(
     if not lines:
         yield StyledLine("  no drift: all comparable properties have their expected values", "good")
     yield from _format_missing_finding(details)
+    origins = (f"{row.path}: {row.verdict}. {row.rule}" for row in _list_origins(details))
+    yield from _format_section("DEPLOYS", origins)
     yield from _format_section("WHO", _format_authors(details))
     yield from _format_history(details)
 
@@ -94,6 +101,11 @@ def _format_whole_resource(
     rules = _format_rules(report.ref.name, [f for f in findings if f.path])
     for line in _format_section("IGNORE RULES", rules):
         yield replace(line, may_wrap=False)
+
+
+def _list_origins(details: ResourceDetails) -> list[Explanation]:
+    """List why a deploy explains a changed value, or does not."""
+    return [row for row in details.decisions if row.source == ORIGIN_SOURCE]
 
 
 def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iterator[StyledLine]:

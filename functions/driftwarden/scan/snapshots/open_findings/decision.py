@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from driftwarden.core.difference import Difference
@@ -16,7 +17,6 @@ from driftwarden.core.findings import Suppression
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, Severity
 from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
-from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -25,7 +25,7 @@ from driftwarden.scan.snapshots.open_findings.ends import (
     describe_end,
     end_unread,
     end_without_value,
-    is_reattached,
+    find_deploy_evidence,
 )
 from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder
@@ -36,6 +36,7 @@ from driftwarden.scan.snapshots.open_findings.live_values import (
     is_restored,
 )
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding, scan_without
+from driftwarden.scan.snapshots.origin import Change, find_origin
 
 _UNDONE: Final = FindingEnd(FindingState.RESOLVED, "the edit was undone")
 
@@ -117,26 +118,26 @@ class FindingDecider:
         It ends only if its live value has certainly changed, in one of two ways:
 
         - The value is gone, or is the one that was expected when the finding was reported.
-        - A deploy can have written the new value, and that value is not critical.
+        - A deploy explains the new value.
         """
         if not live.is_changed:
             return None
         now = self.expectations.build(result, parse_path(finding.path))
         before = finding.evidence.expectation or now
-        if live.path == (CODE_HASH,):
-            is_deployed = now.declared != before.declared  # Only a deploy of other code explains other code.
-        else:
-            is_deployed = now.is_deployed_since(before)
+        evidence = find_deploy_evidence(before, now, live, is_hidden=True)
 
         seen = finding.evidence.observation or Observation()
         live_hash = hash_live_value(self.hasher, result.record, live.path, live.value)
-        if live.value is ABSENT or is_restored(seen, live, live_hash):
-            is_updated = now.is_updated_since(before) or now.declared != before.declared
-            if is_deployed and (is_updated or is_reattached(before, now, live)):
-                return FindingEnd(FindingState.OVERWRITTEN)
-            return _UNDONE
-        if is_deployed and not self.rater.is_critical(result, Difference(path=live.path, live=live.value)):
+        is_undone = live.value is ABSENT or is_restored(seen, live, live_hash)
+        change = Change()
+        if not is_undone:
+            difference = Difference(path=live.path, live=live.value)
+            change = Change(is_critical=partial(self.rater.is_critical, result, difference))
+
+        if find_origin(change, evidence).is_deploy:
             return FindingEnd(FindingState.OVERWRITTEN)
+        if is_undone:
+            return _UNDONE
         return None
 
     def _is_removed_element(

@@ -20,8 +20,10 @@ from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Outcome
 from driftwarden.findings.model import FindingEnd, FindingState, TrackedFinding
+from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
+from driftwarden.scan.snapshots.origin import Change, DeployEvidence, find_origin
 
 _NOT_DRIFT: Final = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
 _RENUMBERED: Final = FindingEnd(FindingState.RESOLVED, "its masked path is now reported under another id")
@@ -48,13 +50,26 @@ def end_without_value(finding: TrackedFinding, before: Expectation, now: Expecta
     return None
 
 
-def is_reattached(before: Expectation, now: Expectation, live: LiveValue) -> bool:
-    """Return whether the deploy of an attachment, such as another stack's policy, can have written a value.
+def find_deploy_evidence(
+    before: Expectation, now: Expectation, live: LiveValue, *, is_hidden: bool
+) -> DeployEvidence:
+    """Return the evidence that a deploy replaced the value of a finding.
 
-    An attachment writes only its own element. It neither removes an added one nor restores a declared one.
+    An update can send another hidden value although the template stays the same. It changes a known value
+    only if the template changes too.
     """
-    has_changed = now.attachments not in ("", before.attachments)
-    return has_changed and live.value is not ABSENT and not now.declared
+    is_updated = before.revision != now.revision
+    if is_updated and before.declared != now.declared:
+        return DeployEvidence.PROPERTY_CHANGED
+    if live.path == (CODE_HASH,):
+        return DeployEvidence.NONE  # Only a deploy of other code explains other code.
+    if is_updated and (is_hidden or before.deployment != now.deployment):
+        return DeployEvidence.RESOURCE_UPDATED
+    # An attachment writes only its own element. It neither removes an added one nor restores a declared one.
+    is_reattached = now.attachments not in ("", before.attachments)
+    if is_reattached and live.value is not ABSENT and not now.declared:
+        return DeployEvidence.ATTACHMENT_CHANGED
+    return DeployEvidence.NONE
 
 
 def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -> FindingEnd:
@@ -77,11 +92,7 @@ def describe_end(case: UnreportedFinding, suppressions: Sequence[Suppression]) -
     if case.live.is_known_unchanged:
         return _NOT_DRIFT
 
-    is_updated = case.before.deployment != case.now.deployment
-    if (
-        is_updated
-        or case.before.declared != case.now.declared
-        or is_reattached(case.before, case.now, case.live)
-    ):
+    evidence = find_deploy_evidence(case.before, case.now, case.live, is_hidden=False)
+    if find_origin(Change(), evidence).is_deploy:
         return FindingEnd(FindingState.OVERWRITTEN)
     return FindingEnd(FindingState.RESOLVED)

@@ -24,8 +24,9 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deployments import identify_resource
-from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
+from driftwarden.scan.snapshots.deployments import build_stamp
+from driftwarden.scan.snapshots.document import DeployStamp
+from driftwarden.secrets.digests import digest_declaration, digest_value
 from driftwarden.state.acceptances import digest_scope
 
 
@@ -37,13 +38,13 @@ class ExpectationBuilder:
         self._snapshot_id = snapshot_id
         self._records = scanner.state.records
         self._attachments: dict[tuple[str, str], str] = {}
-        self._deployments: dict[str, tuple[str, str]] = {}
+        self._deployments: dict[str, tuple[DeployStamp, str]] = {}
         self._expectations: dict[Expectation, Expectation] = {}
 
     def build(self, result: ResourceScanResult, path: Path) -> Expectation:
         """Return the expectation at a redacted path. The path is empty for a deleted resource."""
         record = self._records[result.record.logical_id]
-        deployment, revision = self._digest_deployment(record)
+        stamp, deployment = self._identify_deploy(record)
         attachments = ""
         if path:
             attachments = self._digest_attachments(record, str(path[0]))
@@ -53,7 +54,7 @@ class ExpectationBuilder:
             # Did a deploy change this value, the resource, or its attachments?
             declared=digest_declaration(record, path),
             deployment=deployment,
-            revision=revision,
+            revision=stamp.revision,
             attachments=attachments,
             # Did cdkd record another live value after a deploy?
             captured=digest_declaration(replace(record, properties=record.observed or {}), path),
@@ -61,7 +62,7 @@ class ExpectationBuilder:
             acceptance_scope=digest_scope(record, path),
             # Was the snapshot taken anew, for the whole stack or for this resource?
             snapshot=self._snapshot_id,
-            identity=identify_resource(record, self._scanner.state.origin),
+            identity=stamp.identity,
             # What could this scan compare?
             has_capture=record.observed is not None,
             has_hash=overlaps(path, result.resource.hashed_paths),
@@ -82,12 +83,12 @@ class ExpectationBuilder:
                 found[name] = value
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
-    def _digest_deployment(self, record: ResourceState) -> tuple[str, str]:
-        """Return the digests of what a resource declares, and of the update that last deployed it."""
+    def _identify_deploy(self, record: ResourceState) -> tuple[DeployStamp, str]:
+        """Return a resource's stamp, and a digest of its declarations with the stack's tags."""
         if record.logical_id not in self._deployments:
-            declared = {name: digest_declaration(record, (name,)) for name in record.properties}
-            deployment = digest_value([declared, digest_redacted(record.stack_tags, self._scanner)])
-            self._deployments[record.logical_id] = deployment, digest_revision(record)
+            stamp = build_stamp(record, self._scanner.state.origin)
+            tags = digest_redacted(record.stack_tags, self._scanner)
+            self._deployments[record.logical_id] = stamp, digest_value([stamp.declarations, tags])
         return self._deployments[record.logical_id]
 
     def _digest_attachments(self, record: ResourceState, name: str) -> str:

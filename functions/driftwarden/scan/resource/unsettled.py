@@ -32,15 +32,22 @@ def find_unsettled(record: ResourceState, path: Path) -> set[str]:
     return sources.intersection(record.unsettled)
 
 
-def exclude_unsettled(result: ResourceScanResult) -> ResourceScanResult:
-    """Return the result with a fixable gap in place of the differences in each unsettled property."""
-    found = (item.path for item in result.differences if not item.suppression)
-    paths = sorted({path[:1] for path in found if find_unsettled(result.record, path)})
+def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceScanResult:
+    """Return the result with a fixable gap in place of the differences that the failed update may explain.
+
+    A `strict` scan keeps those that `snapshots/failed_stacks.py` took for edits, such as a critical one. Any
+    other scan must agree with `cdkd drift`, and keeps none.
+    """
+    found = [item for item in result.differences if not item.suppression]
+    uncertain = [item for item in found if find_unsettled(result.record, item.path)]
+    if strict:
+        uncertain = [item for item in uncertain if item.path in result.unsettled_paths]
+    paths = sorted({item.path[:1] for item in uncertain})
     if not paths:
         return result
     gaps = [gap for gap in result.resource.gaps if gap.path not in paths]
     gaps += (Gap(path=path, reason=f"{UNSETTLED_REASON}; {_ADVICE}", fixable=True) for path in paths)
-    kept = tuple(item for item in result.differences if item.suppression or item.path[:1] not in paths)
+    kept = tuple(item for item in result.differences if item not in uncertain)
     return replace(result, differences=kept, resource=replace(result.resource, gaps=tuple(gaps)))
 
 

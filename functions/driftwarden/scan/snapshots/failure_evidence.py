@@ -1,17 +1,15 @@
-"""Decides whether a difference is an edit, or what a failed CloudFormation operation left.
+"""Finds the evidence that a failed CloudFormation operation left a value.
 
 There are two kinds of evidence. The snapshot shows the values from before the operation. The stack's events
 record versions of a resource's properties: as last deployed, and as the failed write tried to set them.
 
-For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 is CloudFormation's, and 90 is an
-edit. If neither the snapshot nor the events show the earlier value, the origin of 90 can be unknown.
+For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 has proof, and 90 has no
+evidence. If neither the snapshot nor the events show the earlier value, 90 is in doubt.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from enum import Enum, auto
 from functools import cached_property
 
 from driftwarden.compare.blocks import is_deeply_empty
@@ -21,49 +19,38 @@ from driftwarden.core.findings import Kind, Source
 from driftwarden.core.model import ABSENT, FailedOperation, Path, RecordedVersion
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
-from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.snapshots.deployments import build_stamp
 from driftwarden.scan.snapshots.document import ResourceSnapshot
-from driftwarden.scan.snapshots.outdated_values import has_digest, mark_outdated_values
-from driftwarden.secrets.digests import digest_declaration
-
-
-class Origin(Enum):
-    """Where a live value that differs from the template comes from."""
-
-    EDIT = auto()
-    CLOUDFORMATION = auto()
-    UNKNOWN = auto()
+from driftwarden.scan.snapshots.origin import DeployEvidence
+from driftwarden.scan.snapshots.outdated_values import find_earlier_value, has_digest
 
 
 @dataclass(frozen=True)
-class OriginFinder:
-    """Judges the differences of one resource. `open_paths` are those of its open findings."""
+class FailureEvidenceFinder:
+    """Works on the differences of one resource. `snapshot` is from before the operation."""
 
     scanner: ResourceScanner
     operation: FailedOperation
     result: ResourceScanResult
     snapshot: ResourceSnapshot | None
-    open_paths: Sequence[Path]
 
-    def find_origin(self, item: Difference) -> Origin:
-        """Return where a live value comes from.
-
-        Evidence that CloudFormation left it takes precedence over evidence of an edit. With neither, an open
-        or critical finding still counts as an edit, so that a failed stack cannot hide it.
-        """
-        # Earlier steps have decided about these, and EDIT leaves them as they are.
-        if item.suppression or item.is_unverified:
-            return Origin.EDIT
+    def find(self, item: Difference) -> DeployEvidence:
+        """Return the strongest evidence that the operation left a live value."""
         is_deleted_resource = not item.path
         if is_deleted_resource:
-            return self._find_origin_of_deletion(item)
-        if self._was_left_by_operation(item):
-            return Origin.CLOUDFORMATION
-        if self._is_certain_edit(item) or self._has_open_finding(item) or self._is_critical(item):
-            return Origin.EDIT
-        return Origin.UNKNOWN
+            return self._find_for_deletion()
+        earlier = find_earlier_value(item, self.result, self.snapshot, self.scanner.state)
+        if earlier is not DeployEvidence.NONE:
+            return earlier
+        if self._is_detached_for_deletion(item):
+            return DeployEvidence.DETACHED_FOR_DELETION
+        if any(self._matches_version(item, rescan) for rescan in self._version_scans):
+            return DeployEvidence.STACK_EVENT
+        if self._is_ruled_out(item):
+            return DeployEvidence.NONE
+        return DeployEvidence.FAILED_DEPLOY
 
     @property
     def _logical_id(self) -> str:
@@ -74,23 +61,17 @@ class OriginFinder:
         """Whether the resource may have been deployed with other properties than the template's."""
         return self._logical_id in self.operation.uncertain
 
-    def _was_left_by_operation(self, item: Difference) -> bool:
-        """Return whether the live value is from before the operation, or one that the operation set."""
-        if item.path in self._previously_correct_paths or self._was_removed_by_failed_deletion(item):
-            return True
-        return any(self._matches_version(item, rescan) for rescan in self._version_scans)
-
-    def _find_origin_of_deletion(self, deletion: Difference) -> Origin:
+    def _find_for_deletion(self) -> DeployEvidence:
         if self._logical_id in self.operation.undeleted | self.operation.uncreated:
-            return Origin.CLOUDFORMATION
+            return DeployEvidence.UNWANTED_RESOURCE
         # Some resources are located by their properties, such as a policy by its name. One that is intact
         # under the properties of a recorded version was not deleted.
         for rescan in self._version_scans:
             if rescan.live is not None and all(item.suppression for item in rescan.differences):
-                return Origin.CLOUDFORMATION
-        if self._may_have_other_id() and not self._is_critical(deletion):
-            return Origin.UNKNOWN
-        return Origin.EDIT
+                return DeployEvidence.STACK_EVENT
+        if self._may_have_other_id():
+            return DeployEvidence.FAILED_DEPLOY
+        return DeployEvidence.NONE
 
     def _may_have_other_id(self) -> bool:
         """Return whether the id comes from properties that the failed operation may not have applied."""
@@ -100,7 +81,7 @@ class OriginFinder:
         if (
             self.snapshot
             and self.snapshot.deployment
-            and self.snapshot.deployment.declarations == self._template_digests
+            and self.snapshot.deployment.declarations == self._declarations
         ):
             return False
         return not self._has_all_versions()
@@ -110,29 +91,22 @@ class OriginFinder:
         return all(self._logical_id in version.recorded for version in self.operation.load_versions())
 
     @cached_property
-    def _template_digests(self) -> dict[str, str]:
+    def _declarations(self) -> dict[str, str]:
         """The digests of the template's properties, in the form that a snapshot stores."""
-        record = self.scanner.state.records[self._logical_id]
-        return {name: digest_declaration(record, (name,)) for name in record.properties}
+        state = self.scanner.state
+        return build_stamp(state.records[self._logical_id], state.origin).declarations
 
-    def _was_removed_by_failed_deletion(self, item: Difference) -> bool:
-        """Return whether a deletion that failed halfway removed the value.
+    def _is_detached_for_deletion(self, item: Difference) -> bool:
+        """Return whether a deletion that failed halfway can have removed the value.
 
         For example, IAM deletes a role only after its policies are gone.
         """
         rules = get_property(self.result.record.resource_type, item.path).rules
         if self._logical_id not in self.operation.undeleted or not is_within(item.path, rules.detachable):
             return False
-        is_removed = item.live is ABSENT or is_deeply_empty(item.live)
-        return is_removed and not self._has_open_finding(item) and not self._is_critical(item)
+        return item.live is ABSENT or is_deeply_empty(item.live)
 
-    def _has_open_finding(self, item: Difference) -> bool:
-        return overlaps(item.path, self.open_paths) or bool(item.evidence and item.evidence.previous_key)
-
-    def _is_critical(self, item: Difference) -> bool:
-        return DifferenceRater(self.scanner).is_critical(self.result, item)
-
-    def _is_certain_edit(self, item: Difference) -> bool:
+    def _is_ruled_out(self, item: Difference) -> bool:
         """Return whether the template, the snapshot or the events rule out the operation as the cause."""
         if not self._may_differ_from_template or self._has_changed_since_snapshot(item):
             return True
@@ -142,18 +116,13 @@ class OriginFinder:
             _has_difference(rescan, item.path) for rescan in self._version_scans
         )
 
-    @cached_property
-    def _previously_correct_paths(self) -> tuple[Path, ...]:
-        """The differences whose live value the last scan before the operation found correct."""
-        return mark_outdated_values(self.result, self.snapshot, self.scanner.state).resource.outdated_paths
-
     def _has_changed_since_snapshot(self, item: Difference) -> bool:
         """Return whether the snapshot shows a change that the operation cannot have made."""
         if not (self.snapshot and self.snapshot.deployment):
             return False
         record = self.scanner.state.records[self._logical_id]
         before = self.snapshot.deployment.declarations
-        now = self._template_digests
+        now = self._declarations
         if self._logical_id in self.operation.reached:
             # A changed declaration shows that the template is the one which the update applied.
             return record.is_deployed.is_yes and now != before

@@ -1,0 +1,148 @@
+"""Decides whether a deploy set a changed value, or someone edited it. No other module decides that.
+
+A caller supplies the `DeployEvidence` that it found, and `find_origin` applies one rule:
+
+1. Proof explains any value.
+2. Without proof, a deploy never explains the value of an open finding, or a critical value.
+3. Any other value that a deploy may have set is adopted: later scans expect it.
+
+For example, a deploy changes one field of a bucket's `AccessRules`, and an omitted field has changed too. The
+evidence is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted, unless it makes the
+bucket public.
+
+`explain` prints the reason. To see who supplied its evidence, search for the name of the enumeration member.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import NamedTuple
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import Path
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+
+
+class Strength(Enum):
+    """What evidence says about a value.
+
+    Attributes:
+        PROOF: A deploy left exactly this value.
+        ASSUMPTION: A deploy can have set it, and usually has.
+        DOUBT: A failed deploy may have left it, or someone may have edited it.
+        NONE: No deploy can have set it.
+    """
+
+    PROOF = auto()
+    ASSUMPTION = auto()
+    DOUBT = auto()
+    NONE = auto()
+
+
+class DeployEvidence(Enum):
+    """What a scan knows about the deploy behind a changed value. Snapshots store the names of the members."""
+
+    CORRECT_BEFORE = Strength.PROOF, "The last scan before the deploy found this value correct"
+    STACK_EVENT = Strength.PROOF, "A stack event shows that CloudFormation deployed this value"
+    UNWANTED_RESOURCE = Strength.PROOF, "CloudFormation failed to create or to delete the resource"
+    EXPECTED_IS_PENDING = Strength.PROOF, "AWS is about to replace this value with the expected one"
+    IMPLIED_BY_TEMPLATE = Strength.PROOF, "The new template omits this value, which turns it off or resets it"
+
+    PROPERTY_CHANGED = Strength.ASSUMPTION, "A deploy changed this property"
+    RESOURCE_UPDATED = Strength.ASSUMPTION, "A deploy updated the resource"
+    ATTACHMENT_CHANGED = Strength.ASSUMPTION, "A deploy changed a resource that adds to this property"
+    OWNER_DEPLOYED = Strength.ASSUMPTION, "The other stack that declares this policy was deployed"
+    NO_OTHER_WRITER = Strength.ASSUMPTION, "It changed during a deploy, and CloudTrail shows no other writer"
+    PENDING_APPLIED = Strength.ASSUMPTION, "AWS applied a change that a deploy had left pending"
+    STILL_CREATING = Strength.ASSUMPTION, "AWS is still creating the resource after a deploy in express mode"
+    DETACHED_FOR_DELETION = Strength.ASSUMPTION, "CloudFormation removes it before it deletes the resource"
+
+    FAILED_DEPLOY = Strength.DOUBT, "A failed deploy may have left this value"
+
+    CHANGED_LATER = Strength.NONE, "It changed between two scans after the failed deploy"
+    NONE = Strength.NONE, "No deploy can have set this value"
+
+    def __init__(self, strength: Strength, description: str) -> None:
+        self.strength = strength
+        self.description = description
+
+
+class OriginKind(Enum):
+    """Where a value comes from. One of UNKNOWN origin is reported as not compared."""
+
+    DEPLOY = auto()
+    EDIT = auto()
+    UNKNOWN = auto()
+
+
+class Origin(NamedTuple):
+    """A decision, and its reason as a sentence that contains no value."""
+
+    kind: OriginKind
+    reason: str
+
+    @property
+    def is_deploy(self) -> bool:
+        return self.kind is OriginKind.DEPLOY
+
+
+@dataclass(frozen=True, kw_only=True)
+class Change:
+    """A live value that is not the expected one.
+
+    Attributes:
+        is_reported: Whether an open finding reports it.
+        is_critical: Rates it. This is called only if the decision depends on it.
+    """
+
+    is_reported: bool = False
+    is_critical: Callable[[], bool] = lambda: False
+
+
+def find_origin(change: Change, evidence: DeployEvidence) -> Origin:
+    """Return where a changed value comes from."""
+    reason = evidence.description
+    if evidence.strength is Strength.PROOF:
+        return Origin(OriginKind.DEPLOY, f"{reason}.")
+    if evidence.strength is Strength.NONE:
+        return Origin(OriginKind.EDIT, f"{reason}.")
+    if change.is_reported:
+        return Origin(OriginKind.EDIT, f"{reason}, but that does not explain an open finding.")
+    if change.is_critical():
+        return Origin(OriginKind.EDIT, f"{reason}, but that does not explain a critical value.")
+    if evidence.strength is Strength.ASSUMPTION:
+        return Origin(OriginKind.DEPLOY, f"{reason}, and the value is not critical.")
+    return Origin(OriginKind.UNKNOWN, f"{reason}.")
+
+
+class OriginFinder:
+    """Applies `find_origin` to the differences of one resource, and keeps the decisions for `explain`.
+
+    Attributes:
+        origins: By redacted path. A value without any evidence is an ordinary edit, and has no entry.
+    """
+
+    def __init__(self, rater: DifferenceRater) -> None:
+        self._rater = rater
+        self.origins: dict[Path, Origin] = {}
+
+    def find(
+        self,
+        result: ResourceScanResult,
+        differences: Sequence[Difference],
+        evidence: DeployEvidence,
+        *,
+        is_reported: bool = False,
+    ) -> Origin:
+        """Return the origin of one value. If it has several `differences`, the most severe one counts."""
+
+        def is_critical() -> bool:
+            return any(self._rater.is_critical(result, item) for item in differences)
+
+        origin = find_origin(Change(is_reported=is_reported, is_critical=is_critical), evidence)
+        if evidence is not DeployEvidence.NONE:
+            self.origins |= {result.mask_path(item): origin for item in differences}
+        return origin

@@ -1,0 +1,222 @@
+"""Whether a changed value alerts, for each evidence of a deploy, kind of value and severity."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+from datetime import UTC, datetime
+from typing import Any, NamedTuple
+
+import pytest
+
+from driftwarden.core.property_paths import replace_value
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.cloudformation.fake import FakeStack
+from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import ARCHIVE, REGION, MemoryAccount, build_policy, build_queue
+
+__all__ = ["memory_environment"]
+
+HIDDEN = {"Ref": "Hidden"}
+SECRET_ROLE = f"arn:aws:iam::{ACCOUNT}:role/quince9lantern4maple"
+
+
+class Value(NamedTuple):
+    """A resource before and after a deploy, and a value of it that then changes.
+
+    `live` has the values of the resource that its template does not show.
+    """
+
+    resource_type: str
+    before: dict[str, Any]
+    after: dict[str, Any]
+    live: dict[tuple[str, ...], Any]
+    path: tuple[str, ...]
+    changed: Any
+
+
+def describe_bucket(before: Any, after: Any, field: str, old: Any, new: Any) -> Value:
+    templates = [{"BundleId": "small_1_0", "AccessRules": rules} for rules in (before, after)]
+    path = ("AccessRules", field)
+    return Value("AWS::Lightsail::Bucket", templates[0], templates[1], {path: old}, path, new)
+
+
+def trust(principal: Any) -> dict[str, Any]:
+    return build_policy(Principal={"AWS": principal}, Action="sts:AssumeRole")
+
+
+def describe_role(principal: str) -> Value:
+    declared = {"AssumeRolePolicyDocument": trust(HIDDEN)}
+    path = ("AssumeRolePolicyDocument",)
+    return Value("AWS::IAM::Role", declared, declared, {path: trust(SECRET_ROLE)}, path, trust(principal))
+
+
+def describe_log_group(destination: str) -> Value:
+    before = {"LogGroupName": "it", "RetentionInDays": 365}
+    child = {"filterName": "copy", "filterPattern": "", "destinationArn": destination}
+    after = before | {"RetentionInDays": 400}
+    return Value("AWS::Logs::LogGroup", before, after, {}, ("SubscriptionFilters",), [child])
+
+
+PRIVATE, PUBLIC = {"GetObject": "private"}, {"GetObject": "public"}
+ALLOW, DENY = {"AllowPublicOverrides": True}, {"AllowPublicOverrides": False}
+VALUES = {
+    "declared": describe_bucket(PUBLIC | ALLOW, PRIVATE | ALLOW, "AllowPublicOverrides", True, False),
+    "declared, critical": describe_bucket(PRIVATE | ALLOW, PRIVATE | DENY, "GetObject", "private", "public"),
+    "omitted": describe_bucket(PUBLIC, PRIVATE, "AllowPublicOverrides", False, True),
+    "omitted, critical": describe_bucket(ALLOW, DENY, "GetObject", "private", "public"),
+    "hidden": describe_role(f"{SECRET_ROLE}2"),
+    "hidden, critical": describe_role("*"),
+    "child": describe_log_group(f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:copy"),
+    "child, critical": describe_log_group(ARCHIVE),
+}
+ADOPTED = {
+    "no deploy": set(),
+    "deploy": {"omitted", "hidden"},
+    "failed deploy": {"omitted", "hidden"},
+    "failed deletion": set(),
+    "rolled-back deploy": {"hidden"},
+    "another stack's deploy": set(),
+}
+"""The values that each evidence explains, if they change before the next scan. All others alert."""
+
+
+class Shop:
+    """A scanned stack whose only resource has the `value`."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, value: Value) -> None:
+        monkeypatch.setattr(
+            "driftwarden.state.ownership.lookup.list_enabled_regions", lambda *_, **__: [REGION]
+        )
+        monkeypatch.setenv("CONTROL_BUCKET", "control")
+        monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+        self._account = MemoryAccount(monkeypatch)
+        self._value = value
+        self._account.deploy("Shop", It=(value.resource_type, "it", value.before))
+        self._deploy(value.before)
+        assert self.scan() == []
+
+    def run(self, evidence: str) -> None:
+        if evidence == "deploy":
+            self._deploy(self._value.after)
+        elif evidence == "failed deploy":
+            stack = self._deploy(self._value.after)
+            stack.add_event("It", self._value.after)
+            stack.set_status("UPDATE_FAILED")
+        elif evidence == "failed deletion":
+            stack = self._account.api.stacks["Shop"]
+            stack.set_status("DELETE_FAILED")
+            stack.rows["It"] |= {"ResourceStatus": "DELETE_FAILED", "LastUpdatedTimestamp": datetime.now(UTC)}
+        elif evidence == "rolled-back deploy":
+            self._deploy(self._value.before).set_status("UPDATE_ROLLBACK_COMPLETE")
+        elif evidence == "another stack's deploy":
+            self._account.deploy("Team", Jobs=build_queue("jobs"))
+
+    def change(self) -> None:
+        self._set(self._value.path, self._value.changed)
+
+    def scan(self) -> list[str]:
+        """Return the severities of the drift alerts."""
+        return [alert["severity"] for alert in self._account.scan("Shop") if alert["kind"] == "drift"]
+
+    @property
+    def is_drifted(self) -> bool:
+        return bool(self._account.response["exitStatus"] == 1)
+
+    def explain(self) -> str:
+        arguments = ("explain", "Shop", "It", "--source", "cloudformation")
+        return " ".join(invoke_cli_without_capsys(*arguments).output.split())
+
+    def read_stored_text(self) -> str:
+        return b"".join(self._account.objects.values()).decode()
+
+    def _deploy(self, declared: dict[str, Any]) -> FakeStack:
+        self._account.resources["it"] = deepcopy(declared)
+        for path, live in self._value.live.items():
+            self._set(path, live)
+        resources = {"It": (self._value.resource_type, "it", declared)}
+        return self._account.api.deploy("Shop", resources, parameters={"Hidden": "****"})
+
+    def _set(self, path: tuple[str, ...], live: Any) -> None:
+        self._account.resources["it"] = replace_value(self._account.resources["it"], path, live)
+
+
+def check_alert(shop: Shop, name: str) -> None:
+    (severity,) = shop.scan()
+    assert (severity == "critical") == name.endswith("critical")
+    assert (shop.scan(), shop.is_drifted) == ([], True)
+
+
+@pytest.mark.parametrize("name", VALUES)
+@pytest.mark.parametrize("evidence", ADOPTED)
+def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, evidence: str, name: str) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.run(evidence)
+    shop.change()
+    if name in ADOPTED[evidence]:
+        assert (shop.scan(), shop.scan(), shop.is_drifted) == ([], [], False)
+    else:
+        check_alert(shop, name)
+
+
+@pytest.mark.parametrize("name", VALUES)
+@pytest.mark.parametrize("evidence", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
+def test_change_between_two_later_scans_alerts(
+    monkeypatch: pytest.MonkeyPatch, evidence: str, name: str
+) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.run(evidence)
+    assert shop.scan() == []
+    shop.change()
+    check_alert(shop, name)
+
+
+@pytest.mark.parametrize("name", VALUES)
+@pytest.mark.parametrize("evidence", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
+def test_open_finding_stays_open(monkeypatch: pytest.MonkeyPatch, evidence: str, name: str) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.change()
+    assert shop.scan()
+    shop.run(evidence)
+    shop.change()
+    for _ in range(2):
+        assert (shop.scan(), shop.is_drifted) == ([], True)
+
+
+@pytest.mark.parametrize("name", ["omitted", "hidden"])
+def test_edit_in_a_failed_stack_stays_open_after_the_repair(
+    monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    shop.run("failed deploy")
+    shop.scan()
+    shop.change()
+    assert shop.scan()
+    for evidence in ("failed deploy", "deploy"):
+        shop.run(evidence)
+        shop.change()
+        assert (shop.scan(), shop.is_drifted) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [
+        ("omitted", "AccessRules.AllowPublicOverrides: adopted. A deploy changed this property"),
+        ("hidden", ": adopted. A deploy updated the resource"),
+        ("omitted, critical", "AccessRules.GetObject: drift. A deploy changed this property, but"),
+    ],
+)
+def test_explain_prints_the_reason_after_later_scans_and_deploys(
+    monkeypatch: pytest.MonkeyPatch, name: str, reason: str
+) -> None:
+    shop = Shop(monkeypatch, VALUES[name])
+    assert "adopted" not in shop.explain()
+    shop.run("deploy")
+    shop.change()
+    shop.scan()
+    shop.run("deploy")
+    shop.change()
+    shop.scan()
+    output = shop.explain()
+    assert reason in output
+    assert "quince9" not in output + shop.read_stored_text()
