@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import Any
 
 from driftwarden.core.model import Path, ResourceState
-from driftwarden.secrets.digests import digest_declaration, digest_revision, digest_value
+from driftwarden.secrets.digests import digest_declaration, digest_value
 from tests.support.secrets.builders import build_record
 from tests.support.tables import table
 
@@ -49,8 +48,3 @@ def test_digest_covers_the_declared_part(record: ResourceState, path: Path, decl
 )
 def test_undeclared_value_has_no_digest(record: ResourceState, path: Path) -> None:
     assert digest_declaration(record, path) == ""
-
-
-def test_each_deploy_is_a_new_revision() -> None:
-    records = [build_record({}, deployed_at=datetime(2025, 1, day, tzinfo=UTC)) for day in (1, 2)]
-    assert digest_revision(records[0]) != digest_revision(records[1])

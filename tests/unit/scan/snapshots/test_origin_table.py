@@ -41,6 +41,12 @@ def describe_bucket(before: Any, after: Any, field: str, old: Any, new: Any) -> 
     return Value("AWS::Lightsail::Bucket", templates[0], templates[1], {path: old}, path, new)
 
 
+def describe_distribution() -> Value:
+    before, after = ({"CacheBehaviorSettings": {"MaximumTTL": seconds}} for seconds in (600, 900))
+    path = ("CacheBehaviorSettings", "DefaultTTL")
+    return Value("AWS::Lightsail::Distribution", before, after, {path: 60}, path, 90)
+
+
 def trust(principal: Any) -> dict[str, Any]:
     return build_policy(Principal={"AWS": principal}, Action="sts:AssumeRole")
 
@@ -63,7 +69,7 @@ ALLOW, DENY = {"AllowPublicOverrides": True}, {"AllowPublicOverrides": False}
 VALUES = {
     "declared": describe_bucket(PUBLIC | ALLOW, PRIVATE | ALLOW, "AllowPublicOverrides", True, False),
     "declared, critical": describe_bucket(PRIVATE | ALLOW, PRIVATE | DENY, "GetObject", "private", "public"),
-    "omitted": describe_bucket(PUBLIC, PRIVATE, "AllowPublicOverrides", False, True),
+    "omitted": describe_distribution(),
     "omitted, critical": describe_bucket(ALLOW, DENY, "GetObject", "private", "public"),
     "hidden": describe_role(f"{SECRET_ROLE}2"),
     "hidden, critical": describe_role("*"),
@@ -201,7 +207,7 @@ def test_edit_in_a_failed_stack_stays_open_after_the_repair(
 @pytest.mark.parametrize(
     ("name", "reason"),
     [
-        ("omitted", "AccessRules.AllowPublicOverrides: adopted. A deploy changed this property"),
+        ("omitted", "CacheBehaviorSettings.DefaultTTL: adopted. A deploy changed this property"),
         ("hidden", ": adopted. A deploy updated the resource"),
         ("omitted, critical", "AccessRules.GetObject: drift. A deploy changed this property, but"),
     ],
