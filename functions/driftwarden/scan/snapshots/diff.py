@@ -228,7 +228,9 @@ class SnapshotDiffer:
             snapshot = snapshot.model_copy(update={"correct_values": digests})
         return snapshot
 
-    def _follow_pending(self, result: ResourceScanResult, stored: ResourceSnapshot | None, origins: OriginFinder) -> PendingDeploy:
+    def _follow_pending(
+        self, result: ResourceScanResult, stored: ResourceSnapshot | None, origins: OriginFinder
+    ) -> PendingDeploy:
         assert result.resolved_baseline  # noqa: S101 - a resource that was read has one
         record = self.scanner.state.records[result.record.logical_id]
         return PendingDeploy(

@@ -26,13 +26,13 @@ from driftwarden.findings.model import EVENT_HISTORY_LAG
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.capture import is_captured_by_scanner, read_capture
 from driftwarden.scan.snapshots.correct_values import sort_lists
 from driftwarden.scan.snapshots.deployments import describe_deployment
 from driftwarden.scan.snapshots.document import ResourceSnapshot
+from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.outdated_values import has_digest, was_correct
 from driftwarden.scan.snapshots.template_change import TemplateChange
 from driftwarden.secrets.digests import digest_value
