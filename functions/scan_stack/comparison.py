@@ -11,7 +11,6 @@ from driftwarden.findings.evidence import ScanInputs
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from runtime.function import redactor
 from scan_stack.context import ScanContext
@@ -25,6 +24,7 @@ class Comparison:
 
     Attributes:
         owner: None keeps the owner that the finding history has.
+        author_finder: None if the scan failed. It has the clients of the stack's account.
         rules: The record of the rule file that the scan used.
         nested_stacks: Those that the full scan of a listed stack found, even if it failed.
     """
@@ -32,7 +32,6 @@ class Comparison:
     document: ScanReport
     owner: str | None
     inputs: ScanInputs | None = None
-    attributor: Attributor | None = None
     author_finder: AuthorFinder | None = None
     rules: RecordedRules = RecordedRules()  # noqa: RUF009 - immutable
     nested_stacks: tuple[StackRef, ...] = ()

@@ -22,7 +22,6 @@ from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.organization import load_members
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
@@ -110,7 +109,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
     if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, which its next full scan reports")
     if state is None:
-        return _describe_destroyed(context, state_clients)
+        return _describe_destroyed(context, snapshots, state_clients)
 
     # 2. Choose the resources to read, and how to compare them.
     selector = select_resources(event, state)
@@ -149,9 +148,6 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore, progress: ScanProgr
         owner=get_owner(context, state),
         inputs=replace(
             inputs, used_rules=usage.list_used(), unconfirmed_reverts=reverts, proved_ends=snapshots.ends
-        ),
-        attributor=Attributor(
-            state=state, findings=report.findings, events=event_history, triggers=event.triggers
         ),
         author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,
@@ -266,7 +262,7 @@ def _load_state(store: StackSource, event: ScanEvent) -> StackState | None:
         return None
 
 
-def _describe_destroyed(context: ScanContext, state_clients: Clients) -> Comparison:
+def _describe_destroyed(context: ScanContext, snapshots: SnapshotStore, state_clients: Clients) -> Comparison:
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
     event = context.event
     state = StackState(ref=event.ref, version=0, records={}, origin=StateOrigin(etag=""))
@@ -276,7 +272,7 @@ def _describe_destroyed(context: ScanContext, state_clients: Clients) -> Compari
         document=build_report(context, report).model_copy(update={"destroyed": True}),
         owner=get_owner(context, None),
         inputs=build_inputs(context, state, RecordedRules()),
-        attributor=Attributor(state=state, findings=report.findings, events=event_history),
+        author_finder=_create_author_finder(event, event_history, snapshots, state),
     )
 
 

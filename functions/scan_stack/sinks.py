@@ -113,8 +113,8 @@ def _send_to_sinks(
     if event.security_hub and document.is_state_missing:
         hub_clients = create_action_clients(event, "securityhub:BatchImportFindings")
         sinks.append(SecurityHubSink(hub_clients, event.region))
-    elif event.security_hub and comparison.attributor:
-        sinks.append(SecurityHubSink(comparison.attributor.events.clients, event.region))
+    elif event.security_hub and comparison.author_finder:
+        sinks.append(SecurityHubSink(comparison.author_finder.events.clients, event.region))
     if event.event_bus:
         sinks.append(EventBridgeSink(clients, event.event_bus))
 

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TypeVar
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.finding_status import ChangeActor
 from driftwarden.findings.destroyed import detect_destroyed
 from driftwarden.findings.evidence import ScanEvidence
 from driftwarden.findings.history import FindingHistory
-from driftwarden.findings.lifecycle import apply_attributions, apply_scan, list_unattributed, restore_findings
+from driftwarden.findings.lifecycle import apply_scan, restore_findings
 from driftwarden.findings.model import SCAN_FAILURE_ID
 from driftwarden.findings.outbox import queue_events
 from driftwarden.findings.scan_lease import UnsavedUpdates
@@ -23,7 +22,7 @@ from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.latest import check_latest_report
-from runtime.function import log_error, redactor
+from runtime.function import log_error, logger, redactor
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext
 
@@ -79,6 +78,8 @@ def store_scan(
         context, comparison, before.record, evidence, nested=nested, unsaved=unsaved
     )
     history = _save_history(before, update, errors)
+    if comparison.author_finder and comparison.author_finder.events.error:
+        logger.warning("Could not attribute the changes: %s", comparison.author_finder.events.error)
 
     document = _add_history(evidence.document, history.record)
     report, page_error = _store_report(context, document, history.record, errors)
@@ -100,9 +101,7 @@ def _prepare_history_update(
     nested: Sequence[str],
     unsaved: UnsavedUpdates,
 ) -> Callable[[FindingHistory], FindingHistory]:
-    """Look up who made the changes, and return the function that applies the scan to a history."""
-    likely_writers = _find_likely_writers(context, comparison, before, evidence)
-    # The finder confirms roles as authors, which decides whether a tool's edit alerts.
+    """Return the function that applies the scan to a history, and looks up who made the changes."""
     finder = None
     if comparison.author_finder and context.event.attribution:
         finder = replace(comparison.author_finder, history=before, now=comparison.document.finished_at)
@@ -114,7 +113,7 @@ def _prepare_history_update(
         history = history.add_incidents(unsaved.sent.incidents)
         # The scan may reopen a finding that a revert has closed, so that end is queued for the log first.
         history = queue_events(history)
-        after = apply_attributions(apply_scan(history, evidence, finder), likely_writers)
+        after = apply_scan(history, evidence, finder)
         owner = after.owner
         if comparison.owner is not None:
             owner = redactor.sanitize_text(comparison.owner)
@@ -122,16 +121,6 @@ def _prepare_history_update(
         return queue_events(after, history.suppressed)
 
     return update
-
-
-def _find_likely_writers(
-    context: ScanContext, comparison: Comparison, before: FindingHistory, evidence: ScanEvidence
-) -> Mapping[str, ChangeActor | None]:
-    """Return who most likely caused each finding, by key. It is for display, and decides no alert."""
-    if not (comparison.attributor and context.event.attribution) or evidence.document.during_deployment:
-        return {}
-    findings = list_unattributed(apply_scan(before, evidence))
-    return comparison.attributor.attribute(findings, redactor.sanitize_text)
 
 
 def _save_history(

@@ -18,7 +18,7 @@ from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import html
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.settings import ScanSettings
@@ -42,7 +42,7 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("history", StoredRecord, "update"),
     ("history", storage, "apply_scan"),
     ("history", storage, "_add_history"),
-    ("attribution", Attributor, "attribute"),
+    ("attribution", AuthorFinder, "find"),
     ("delivery", sinks, "export_findings"),
     ("delivery", alerts, "send_alerts"),
     ("page", html, "render"),
@@ -119,8 +119,13 @@ def test_overhead_of_a_scan_without_alerts(
             context = create_listed_context(
                 document, topic, attribution=True, event_bus="default", chat_topic_arn=topic
             )
-            attributor = Attributor(state=state, findings=report.findings, events=EventHistory(clients))
-            comparison = Comparison(document=document, owner=None, attributor=attributor)
+            finder = AuthorFinder(
+                state=state,
+                events=EventHistory(clients),
+                history=snapshots.history,
+                redact=redactor.sanitize_text,
+            )
+            comparison = Comparison(document=document, owner=None, author_finder=finder)
             delivery = publish_comparison(context, comparison)
             snapshots.save()
             return delivery

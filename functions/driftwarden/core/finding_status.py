@@ -1,5 +1,6 @@
 """What the finding history adds to a finding."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, TypeAlias
 
@@ -16,7 +17,7 @@ class ChangeActor:
     Attributes:
         certainty: `exact` if the event sets the property to its live value, and `operation` if it sets the
             property. `resource only` for any other write, for several writers, and for incomplete history.
-        others: The other principals who may have made the change.
+        others: The other identities that may have made the change, such as `role Release`.
     """
 
     person: str
@@ -30,17 +31,23 @@ class ChangeActor:
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
     @property
+    def name(self) -> str:
+        """The person with any role, such as `alice (role Admin)`."""
+        if self.role:
+            return f"{self.person} (role {self.role})"
+        return self.person
+
+    @property
     def summary(self) -> str:
         """The names with any doubt, such as `alice`, `probably alice` or `possibly alice or bob`."""
-        return _QUALIFIERS[self.certainty] + " or ".join((self.person, *self.others))
+        # A caller chooses its session name, so only the role tells it from the others.
+        first = self.name if self.others else self.person
+        return _QUALIFIERS[self.certainty] + " or ".join((first, *self.others))
 
     @property
     def description(self) -> str:
         """A one-line summary such as `alice (role Admin): PutRolePolicy at ..., console [exact]`."""
-        actor = self.person
-        if self.role:
-            actor += f" (role {self.role})"
-        text = f"{actor}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
+        text = f"{self.name}: {self.event} at {self.time}, {self.tool} [{self.certainty}]"
         return _QUALIFIERS[self.certainty] + ", or ".join((text, *self.others))
 
 
@@ -49,6 +56,7 @@ class FindingStatus:
     """A finding's lifecycle state, its times (ISO 8601, UTC) and the number of scans that reported it.
 
     `tool_role` is the role to offer for `ignore --by`, if only that role is known to have written the value.
+    `earlier_writers` also wrote the property since the last scan, but did not set the live value.
     """
 
     state: str
@@ -57,3 +65,17 @@ class FindingStatus:
     count: int
     who: ChangeActor | None = None
     tool_role: str = ""
+    earlier_writers: tuple[str, ...] = ()
+
+
+def format_earlier_writers(names: Sequence[str]) -> str:
+    """Return a text such as `earlier writers: role Admin, bob`, or "" without names."""
+    if not names:
+        return ""
+    noun = "writer" if len(names) == 1 else "writers"
+    return f"earlier {noun}: {', '.join(names)}"
+
+
+def append_earlier_writers(text: str, names: Sequence[str]) -> str:
+    """Return a text about an author, followed by any earlier writers."""
+    return "; ".join(filter(None, (text, format_earlier_writers(names))))

@@ -10,7 +10,7 @@ from typing import Final
 _NAME: Final = r"[\w+=,.@-]{1,64}"
 _ROLE_ARN: Final = re.compile(rf"arn:[a-z-]+:iam::(\d{{12}}):role/(?:\S+/)?({_NAME})", re.ASCII)
 _ROLE: Final = re.compile(rf"(\d{{12}}/)?{_NAME}", re.ASCII)
-_IDENTITY_CENTER_PREFIX: Final = "AWSReservedSSO_"
+IDENTITY_CENTER_PREFIX: Final = "AWSReservedSSO_"
 
 
 def parse_role(text: str) -> str:
@@ -23,7 +23,7 @@ def parse_role(text: str) -> str:
         text = f"{arn[1]}/{arn[2]}"
     if not _ROLE.fullmatch(text):
         raise ValueError("expected the name or ARN of one IAM role")
-    if text.rpartition("/")[2].startswith(_IDENTITY_CENTER_PREFIX):
+    if text.rpartition("/")[2].startswith(IDENTITY_CENTER_PREFIX):
         raise ValueError("people use this Identity Center role, so it is never confirmed as an author")
     return text
 

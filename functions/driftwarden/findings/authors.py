@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final, Protocol
 
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Path, SeverityLevel
 from driftwarden.findings.author_wait import can_wait_for_author
@@ -37,7 +37,7 @@ class AuthorSource(Protocol):
         """Return the author of a value that is no finding, such as a restored one."""
 
     def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
-        """Look up a pending author again, for a value that was still live at `last_seen`."""
+        """Look up an author again unless it is final, for a value that was still live at `last_seen`."""
 
 
 def track_authors(
@@ -78,10 +78,7 @@ class _AuthorTracker:
             if created:
                 edits.append(created)
 
-        kept = tuple(
-            replace(edit, can_wait=can_wait_for_author(edit, self._before, self._evidence))
-            for edit in edits[-MAX_EDITS:]
-        )
+        kept = tuple(replace(edit, can_wait=self._can_wait(finding, edit)) for edit in edits[-MAX_EDITS:])
         return replace(finding, revisions=replace(finding.revisions, edits=kept))
 
     def update_author(self, finding: TrackedFinding) -> TrackedFinding:
@@ -90,22 +87,28 @@ class _AuthorTracker:
         if self._event_history is None or reported is None or not self._needs_author(finding, reported):
             return finding
         author = self._event_history.find(reported)
-        if finding.is_open and _has_lost_confirmed_role(finding.attribution.author, author):
+        known = finding.attribution
+        if _has_lost_confirmed_role(known.author, author) and _may_have_been_quiet(finding):
             # A late record shows another writer. The value may have had no alert because of the earlier role,
             # so it gets a new revision, which is judged again.
             finding = add_value(finding, finding)
-        return replace(finding, attribution=replace(finding.attribution, author=author))
+        corrections = known.author_corrections
+        if known.who and author.who and known.who.summary != author.who.summary:
+            corrections += 1
+        return replace(finding, attribution=replace(known, author=author, author_corrections=corrections))
 
     def _needs_author(self, finding: TrackedFinding, reported: Finding) -> bool:
-        """Return whether the author can affect an alert. It always can if an ignore rule names a role.
-
-        Otherwise, a critical finding and a deleted resource (no path) alert whoever caused them.
-        """
+        """Return whether a rule or an alert can use the author. A step of a running deploy has no alert."""
         if reported.trusted_roles:
             return True
-        if reported.severity.highest_level is SeverityLevel.CRITICAL or self._document.during_deployment:
+        is_critical = reported.severity.highest_level is SeverityLevel.CRITICAL
+        return finding.is_open and (is_critical or not self._document.during_deployment)
+
+    def _can_wait(self, finding: TrackedFinding, edit: Edit) -> bool:
+        """Return whether an edit can wait for its author. A deletion or a critical edit alerts at once."""
+        if finding.kind is Kind.DELETED or edit.level is SeverityLevel.CRITICAL:
             return False
-        return finding.is_open and bool(finding.path)
+        return can_wait_for_author(edit, self._before, self._evidence)
 
     def _create_edit(self, finding: TrackedFinding, earlier: list[Edit]) -> Edit | None:
         """Return the edit of the last revision, unless it is an end such as a deploy or an acceptance."""
@@ -133,7 +136,7 @@ class _AuthorTracker:
         is_latest = edit.revision == finding.revisions.number
         if is_latest and _has_value_of_last_revision(finding):
             return self._describe_live_value(finding, edit)
-        if self._event_history is None or edit.author is None or edit.author.state is not AuthorState.PENDING:
+        if self._event_history is None or edit.author is None:
             return edit
         last_seen = edit.seen_at
         if self._is_still_live(finding, edit):
@@ -165,6 +168,11 @@ def _has_value_of_last_revision(finding: TrackedFinding) -> bool:
     """Return whether a finding is open with the value of its last revision, rather than a deploy's step."""
     current = finding.revisions.current
     return finding.is_open and current is not None and current.digest == finding.digest
+
+
+def _may_have_been_quiet(finding: TrackedFinding) -> bool:
+    """Return whether an earlier scan may have sent no alert about an open value, because of its author."""
+    return finding.state is FindingState.PERSISTING and finding.level is not SeverityLevel.CRITICAL
 
 
 def _has_lost_confirmed_role(earlier: Author | None, current: Author) -> bool:

@@ -1,9 +1,10 @@
 """An edit of a finding's value, and what event history shows about its author."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar, Literal
 
+from driftwarden.core.finding_status import Certainty, ChangeActor, append_earlier_writers
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import SeverityLevel
 from driftwarden.reports.records import Record
@@ -27,32 +28,88 @@ class AuthorQuery:
         after: Start of the last scan that did not show the value. If empty, the last deployment is used.
         seen_at: When a scan first showed it.
         digests: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
-        has_write: An earlier lookup found a write that can have set it.
+        is_removed: The property or element no longer exists.
+        key_parts: For a tag, a list element or a child: digests of what a request needs to name it.
+        added: Digests of the terms that the expected value lacks (see `queries.py`).
+        removed: If no term was added, digests of those that only the expected value has.
+        is_policy: The terms are those of policy statements.
     """
 
     after: Timestamp | Literal[""] = ""
     seen_at: Timestamp
     digests: tuple[str, ...] = ()
     is_scalar: bool = False
-    has_write: bool = False
+    is_removed: bool = False
+    key_parts: tuple[str, ...] = ()
+    added: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
+    is_policy: bool = False
     key_fields: ClassVar[tuple[str, ...]] = ()
     unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Writer:
+    """An identity that wrote a property, with the write that explains the value best. All texts are redacted.
+
+    Attributes:
+        key: Identifies the identity in all stacks and accounts (see `WriteEvent.identity`). Use nothing else
+            to compare two writers. Empty if 0.6.0 stored the writer, because that release kept no account.
+        person: The most specific name in the record. A caller can choose it.
+        role: The caller's role as it is written for the stack (see `core/roles.py`), or "".
+        is_tool: The role is not in a person's session, so it can be confirmed, and match a `by` rule.
+        certainty: See `ChangeActor`.
+        is_earlier: The write did not set the live value. A later write may have copied from it.
+    """
+
+    key: str = ""
+    person: str
+    role: str = ""
+    is_tool: bool = False
+    tool: str = ""
+    event: str = ""
+    time: str = ""
+    url: str = ""
+    certainty: Certainty = "resource only"
+    is_earlier: bool = False
+    unknown_fields: dict[str, Any] | None = field(default=None, compare=False)
+
+    @property
+    def name(self) -> str:
+        """For example `role Release` for a tool, and `alice (role Admin)` or `alice` for a person."""
+        if self.is_tool:
+            return f"role {self.role}"
+        return self.to_actor().name
+
+    def to_actor(self) -> ChangeActor:
+        """Return the form that reports and alerts have."""
+        return ChangeActor(
+            person=self.person,
+            role=self.role,
+            tool=self.tool,
+            event=self.event,
+            time=self.time,
+            certainty=self.certainty,
+            url=self.url,
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Author:
-    """Who wrote one value. All texts are redacted.
+    """Who wrote one value. Alerts, rules, `explain` and plans all use this. All texts are redacted.
 
     Attributes:
         role: The confirmed role, or the only one that can still be confirmed (see `core/roles.py`).
-        writers: Everyone who may have written the value, such as `role Release` or `alice`.
+        identities: Everyone who wrote the property since the last scan, the likeliest author first.
+        has_gaps: Someone else may have written it, because records were not read or name no resource.
         doubt: Why no author is confirmed.
-        query: Set while a later lookup can change the result.
+        query: Set while a later lookup can change the result. Without it, the author is final.
     """
 
     state: AuthorState
     role: str = ""
-    writers: tuple[str, ...] = ()
+    identities: tuple[Annotated[Writer, Record()], ...] = ()
+    has_gaps: bool = False
     doubt: str = ""
     query: Annotated[AuthorQuery, Record()] | None = None
     key_fields: ClassVar[tuple[str, ...]] = ()
@@ -66,13 +123,37 @@ class Author:
         return ""
 
     @property
+    def writers(self) -> tuple[Writer, ...]:
+        """The identities that can have set the live value."""
+        return tuple(writer for writer in self.identities if not writer.is_earlier)
+
+    @property
+    def earlier_writers(self) -> tuple[str, ...]:
+        """The names of the other identities."""
+        return tuple(writer.name for writer in self.identities if writer.is_earlier)
+
+    @property
+    def who(self) -> ChangeActor | None:
+        """The likeliest write, as reports and alerts have it. None if no known write explains the value."""
+        # 0.6.0 stored only the names of some writers.
+        if not self.writers or not self.writers[0].event:
+            return None
+        first, *others = self.writers
+        actor = replace(first.to_actor(), others=tuple(writer.name for writer in others))
+        if others or self.has_gaps:
+            return replace(actor, certainty="resource only")
+        return actor
+
+    @property
     def description(self) -> str:
         """For example `role Release (confirmed)`, or `unknown, because event history shows no write`."""
         if self.confirmed_role:
             return f"role {self.role} (confirmed)"
+        text = f"unknown, because {self.doubt}"
         if self.writers:
-            return f"{' or '.join(self.writers)} (not confirmed, because {self.doubt})"
-        return f"unknown, because {self.doubt}"
+            names = sorted(writer.name for writer in self.writers)
+            text = f"{' or '.join(names)} (not confirmed, because {self.doubt})"
+        return append_earlier_writers(text, self.earlier_writers)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -111,7 +192,7 @@ class Edit:
 
     @property
     def possible_role(self) -> str:
-        """The confirmed author, or the only role that can still be confirmed, or ""."""
-        if self.author is None:
+        """The confirmed author, or the only role that can still be confirmed. "" for a critical edit."""
+        if self.author is None or self.level is SeverityLevel.CRITICAL:
             return ""
         return self.author.role

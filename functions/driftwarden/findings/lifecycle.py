@@ -1,15 +1,12 @@
-"""Updates a stack's finding history with a scan, a lookup of authors or a revert.
+"""Updates a stack's finding history with a scan or a revert.
 
 A finding is identified by account, region, stack, logical id and property path. If its resource could not be
 compared, its state becomes unknown, never resolved. `transitions.py` has the rules for a single finding.
 """
 
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import replace
+from collections.abc import Collection, Iterable
 from typing import Final
 
-from driftwarden.core.finding_status import ChangeActor
-from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.authors import AuthorSource, track_authors
 from driftwarden.findings.closing import close_finding
 from driftwarden.findings.coverage import track_coverage
@@ -18,7 +15,6 @@ from driftwarden.findings.failed_stacks import track_failure
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.lost_watch import track_lost_watch
 from driftwarden.findings.model import (
-    EVENT_HISTORY_LAG,
     FindingState,
     TrackedFinding,
 )
@@ -92,35 +88,6 @@ def restore_findings(history: FindingHistory, unsaved: Iterable[TrackedFinding])
         elif stored is None or stored.timeline.since <= finding.timeline.last_seen:
             findings[finding.key] = finding
     return history.model_copy(update={"findings": list(findings.values())})
-
-
-def list_unattributed(history: FindingHistory) -> list[TrackedFinding]:
-    """List the last scan's findings whose author can still change, most severe first."""
-    findings = []
-    for finding in history.open_findings:
-        if finding.is_scan_health or finding.attribution.is_author_final:
-            continue
-        if finding.timeline.last_seen == history.updated_at:
-            findings.append(finding)
-    return findings
-
-
-def apply_attributions(history: FindingHistory, authors: Mapping[str, ChangeActor | None]) -> FindingHistory:
-    """Return the history with the `authors` that a scan looked up, by finding key. None keeps an author."""
-
-    def update(finding: TrackedFinding) -> TrackedFinding:
-        if not finding.is_open or finding.key not in authors:
-            return finding
-        known = finding.attribution
-        who = authors[finding.key] or known.who
-        corrections = known.author_corrections
-        if who and known.who and who.summary != known.who.summary:
-            corrections += 1
-        is_final = has_elapsed(finding.timeline.since, history.updated_at, EVENT_HISTORY_LAG)
-        attribution = replace(known, who=who, is_author_final=is_final, author_corrections=corrections)
-        return replace(finding, attribution=attribution)
-
-    return history.model_copy(update={"findings": [update(finding) for finding in history.findings]})
 
 
 def mark_reverted(history: FindingHistory, verified: Collection[tuple[str, str]], now: str) -> FindingHistory:

@@ -6,7 +6,7 @@ explain is pending until then.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
@@ -14,7 +14,7 @@ from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 from pydantic import AfterValidator, Field
 
 from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
-from driftwarden.core.finding_status import FindingStatus
+from driftwarden.core.finding_status import FindingStatus, append_earlier_writers
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path, parse_printed_path
 from driftwarden.core.json_model import Timestamp
@@ -262,25 +262,24 @@ class TrackedFinding:
     @property
     def author_description(self) -> str:
         """Who wrote the value, with any doubt."""
-        if self.attribution.author and (self.attribution.author.confirmed_role or not self.attribution.who):
-            return self.attribution.author.description
-        if self.attribution.who:
-            return self.attribution.who.description
-        return "unknown"
+        author = self.attribution.author
+        if author is None:
+            return "unknown"
+        if author.confirmed_role or not author.who:
+            return author.description
+        return append_earlier_writers(author.who.description, author.earlier_writers)
 
     @property
     def status(self) -> FindingStatus:
         """The fields that reports, alerts and sinks show with the finding."""
-        who = self.attribution.who
-        if who:
-            who = replace(who, unknown_fields=None)
         return FindingStatus(
             state=self.state.value,
             since=self.timeline.since,
             first_seen=self.timeline.first_seen,
             count=self.timeline.count,
-            who=who,
+            who=self.attribution.who,
             tool_role=self.tool_role,
+            earlier_writers=self.attribution.earlier_writers,
         )
 
 

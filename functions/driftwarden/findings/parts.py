@@ -10,9 +10,10 @@ from typing import Annotated, ClassVar, Literal
 from pydantic import AfterValidator, Field
 
 from driftwarden.core.evidence import Expectation, Observation
+from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.json_model import Timestamp
 from driftwarden.findings.edits import Author
-from driftwarden.reports.records import Record, StoredActor
+from driftwarden.reports.records import Record
 
 Digest = Annotated[str, Field(pattern=r"^[0-9a-f]*$")]
 Count = Annotated[int, Field(ge=0, lt=2**53)]
@@ -97,19 +98,29 @@ class Attribution:
     """What CloudTrail event history shows about who wrote a finding's value.
 
     Attributes:
-        author: Whether a role is confirmed as the author. Alerts and rules depend on this.
-        who: The write that most likely caused the finding, for display.
+        author: None if it was not looked up.
         edited_after: Start of the last scan that did not show this value, if known.
-        is_author_final: Event history had caught up when `who` was last looked up.
-        author_corrections: Number of times that `who` was replaced.
+        author_corrections: Number of times that a later lookup changed `who`.
     """
 
     author: Annotated[Author, Record()] | None = None
-    who: StoredActor | None = None
     edited_after: Timestamp | Literal[""] = ""
-    is_author_final: bool = False
     author_corrections: Count = 0
     key_fields: ClassVar[tuple[str, ...]] = ()
+
+    @property
+    def who(self) -> ChangeActor | None:
+        """See `Author.who`."""
+        if self.author is None:
+            return None
+        return self.author.who
+
+    @property
+    def earlier_writers(self) -> tuple[str, ...]:
+        """See `Author.earlier_writers`."""
+        if self.author is None:
+            return ()
+        return self.author.earlier_writers
 
 
 def _validate_digests(expectation: Expectation) -> Expectation:

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Final
 from pydantic import GetCoreSchemaHandler, GetPydanticSchema
 from pydantic_core import core_schema
 
+from driftwarden.findings.legacy_authors import upgrade_authors
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.findings.parts import (
     Assessment,
@@ -48,7 +49,7 @@ _FlatFinding: Final = _define_flat_finding()
 def _load(content: Any, validate: core_schema.ValidatorFunctionWrapHandler) -> TrackedFinding:
     if isinstance(content, TrackedFinding):
         return content
-    values = vars(validate(content))
+    values = vars(validate(upgrade_authors(content)))
     for part_name, part_class in _PARTS.items():
         part_values = {name: values.pop(name) for name in part_class.__slots__}
         values[part_name] = part_class(**part_values)

@@ -12,7 +12,6 @@ from driftwarden.findings.model import (
     Revisions,
     TrackedFinding,
 )
-from driftwarden.findings.parts import Attribution
 from driftwarden.findings.transitions import (
     change_timeline,
     keep_evidence,
@@ -63,8 +62,6 @@ def _suppress(finding: TrackedFinding, suppression: Suppression, before: Finding
 def _continue_suppressed(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
     """Return a suppressed finding with its earlier age, and with its author if the value is the same."""
     if previous.digest == finding.digest:
-        known = previous.attribution
-        attribution = Attribution(author=known.author, who=known.who, edited_after=known.edited_after)
-        finding = replace(finding, attribution=attribution)
+        finding = replace(finding, attribution=previous.attribution)
     finding = keep_evidence(finding, previous)
     return change_timeline(finding, first_seen=previous.timeline.first_seen)

@@ -133,7 +133,7 @@ def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFindi
     return replace(
         new,
         timeline=replace(new.timeline, was_suppressed=True, first_seen=first_seen, since=first_seen),
-        attribution=replace(new.attribution, who=old.attribution.who, is_author_final=True),
+        attribution=replace(new.attribution, author=old.attribution.author),
     )
 
 

@@ -32,9 +32,12 @@ class UnsentEdits:
         return self._revisions.find_edit(edit.revision - 1)
 
     def is_repeat(self, edit: Edit, role: str) -> bool:
-        """Return whether `role` made the edits directly before this one, and one was at least as severe."""
+        """Return whether `role` made the edits directly before this one, and one was at least as severe.
+
+        A critical edit has no `possible_role`, so it never makes its author a known tool.
+        """
         previous = self.find_previous(edit)
-        while role and previous and previous.confirmed_role == role:
+        while role and previous and previous.confirmed_role == previous.possible_role == role:
             if previous.level.is_at_least(edit.level):
                 return True
             previous = self.find_previous(previous)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 
+from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.findings.history import FindingHistory, LastScan
@@ -77,6 +78,8 @@ def _build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Find
     author = ""
     if finding.attribution.who:
         author = finding.attribution.who.summary
+    if earlier := finding.attribution.earlier_writers:
+        author = append_earlier_writers(author or "someone unknown", earlier)
     suppression = ""
     if finding.suppression:
         suppression = format_suppression(finding.suppression)

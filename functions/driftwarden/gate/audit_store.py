@@ -11,6 +11,7 @@ from pathlib import PurePosixPath
 from typing import TypeVar
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.model import StackRef
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.store import load_history
@@ -118,10 +119,10 @@ class AuditStore:
         editors = {}
         for finding in history.open_findings:
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
-            if finding.attribution.who:
-                editors[finding_id] = finding.attribution.who.description
-            else:
-                editors[finding_id] = f"someone unknown, before {finding.timeline.since}"
+            editor = f"someone unknown, before {finding.timeline.since}"
+            if who := finding.attribution.who:
+                editor = who.description
+            editors[finding_id] = append_earlier_writers(editor, finding.attribution.earlier_writers)
         return editors
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:

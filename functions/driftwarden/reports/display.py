@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from driftwarden.core.exit_codes import get_not_compared_cause
 from driftwarden.core.fallback import fall_back_to
+from driftwarden.core.finding_status import append_earlier_writers
 from driftwarden.core.findings import (
     Finding,
     Gap,
@@ -155,9 +156,13 @@ def format_rule_ids(finding: Finding) -> str:
 
 def format_actor(finding: Finding) -> str:
     """Format the CloudTrail attribution on one line, or return "" if there is none."""
-    if finding.status and finding.status.who:
-        return escape_controls(finding.status.who.description)
-    return ""
+    status = finding.status
+    if status is None:
+        return ""
+    text = ""
+    if status.who:
+        text = status.who.description
+    return escape_controls(append_earlier_writers(text, status.earlier_writers))
 
 
 def format_suppression(suppression: Suppression) -> str:

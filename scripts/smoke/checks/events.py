@@ -15,10 +15,10 @@ from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import (
     get_resource_names,
-    names_resource,
     parse_write_event,
 )
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.sources import open_source
@@ -79,7 +79,7 @@ def _look_up(clients: Clients, edit: Edit) -> tuple[Mapping[str, Any] | None, bo
     for record in records:
         if record.get("eventName") != edit.operation:
             continue
-        if names_resource(record, edit.resource) and not is_invoked_by(record, "cloudformation"):
+        if targets_resource(record, edit.resource) and not is_invoked_by(record, "cloudformation"):
             return record, is_complete
     return None, is_complete
 

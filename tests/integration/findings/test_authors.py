@@ -152,6 +152,21 @@ class TestKnownTool:
         shop.release(4, late=15)
         assert "role Intruder" in shop.run()
 
+    def test_release_on_top_of_another_roles_revision_alerts(self, shop: Shop) -> None:
+        shop.release(66, "Intruder")
+        shop.fleet.wait(1 / 60)
+        shop.release(67)
+        assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
+        assert "earlier writer: role Intruder" in " ".join(run("status").out.split())
+
+    def test_late_record_behind_a_replaced_release_alerts(self, shop: Shop) -> None:
+        shop.release(66, "Intruder", late=15)
+        shop.fleet.wait(1 / 60)
+        shop.release(67)
+        assert shop.scan(5) == ""
+        shop.release(68)
+        assert "role Intruder" in shop.run()
+
     def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
         shop.release(66, late=NEVER)
         assert shop.scan() == ""
@@ -166,7 +181,9 @@ class TestKnownTool:
         shop.release(4, "Intruder", late=15)
         shop.release(4)
         assert shop.scan() == ""
-        assert "role Intruder or role Release" in shop.run()
+        text = shop.run()
+        assert "Intruder" in text
+        assert "Release" in text
 
     def test_secret_that_another_role_replaces_alerts(self, shop: Shop) -> None:
         variables = shop.account.get("Api", "Function")["Environment"]["Variables"]
@@ -187,6 +204,7 @@ class TestKnownTool:
             text = shop.scan(60)
             assert text.startswith("CRITICAL [drift]")
             assert "--by" not in text
+            assert "by job (Release)" in " ".join(text.split())
 
 
 @pytest.mark.parametrize("was_updated", [False, True])

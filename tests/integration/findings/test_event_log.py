@@ -12,9 +12,9 @@ import duckdb
 import jsonschema
 import pytest
 
-from driftwarden.core.finding_status import ChangeActor
 from driftwarden.findings import event
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.findings.edits import Author, AuthorState, Writer
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from scripts.generate.json_schemas import render_schema
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.watched_stack import (
@@ -85,9 +85,11 @@ def test_author_that_cloudtrail_names_later_is_logged(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scan_edits(stack, "Queue", 90)
-    actor = ChangeActor(person="bob", tool="cli", event="Set", time="", certainty="exact", url="")
+    author = Author(
+        state=AuthorState.UNCONFIRMED, identities=(Writer(person="bob", event="Set", certainty="exact"),)
+    )
     monkeypatch.setenv("ATTRIBUTION", "true")
-    monkeypatch.setattr(Attributor, "find_author", lambda *_: (actor, ""))
+    monkeypatch.setattr(AuthorFinder, "find", lambda *_: author)
     scan_edits(stack, "Queue", 90, 90)
     assert [(item["event"], item.get("actor")) for item in read_log(stack)] == [
         ("opened", None),

@@ -325,4 +325,4 @@ def test_change_event_names_the_author_before_event_history_has_it(
     shop.edit("Orders")
     shop.scan(make_write("Orders") | {"event": asdict(parse_write_event(make_record("mallory", 0)))})
     (finding,) = json.loads(shop.harness.body(FINDINGS))["findings"]
-    assert (finding["who"]["person"], finding["who"].get("others")) == ("mallory", None)
+    assert [writer["person"] for writer in finding["author"]["identities"]] == ["mallory"]

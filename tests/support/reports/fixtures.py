@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import boto3
 import pytest
@@ -17,13 +17,13 @@ from moto import mock_aws
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import Outcome, StackRef
+from driftwarden.core.model import Outcome, ResourceState, StackRef, StackState, StateOrigin
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.secrets.redact import Redactor
 from runtime import function
@@ -32,7 +32,11 @@ from tests.support.findings.timelines import Factory, ScanTimeline
 from tests.support.notifications.alerts import assume_ends
 from tests.support.notifications.publishing import PublishResult, create_listed_context, publish_when_finished
 from tests.support.reports.builders import REF, ScannedResource, make_report, make_resource
+from tests.support.scan.fake_cloudtrail import FakeCloudTrail
 
+BUCKET = ResourceState(
+    logical_id="Bucket", resource_type="AWS::S3::Bucket", physical_id="files", properties={}
+)
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
 
 
@@ -120,17 +124,23 @@ def destinations(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
 def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
     """Return a function that publishes a listed stack's report, with the inputs of `assume_ends`.
 
-    It also takes a replacement for `Attributor.attribute`, and fields of `ScannerSettings`.
+    It also takes the event history of the resource `Bucket`, and fields of `ScannerSettings`.
     """
 
-    def publish(document: ScanReport, attribute: Factory | None = None, **settings: Any) -> PublishResult:
+    def publish(document: ScanReport, trail: FakeCloudTrail | None = None, **settings: Any) -> PublishResult:
         inputs = None
         with suppress(PublishError):
             inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).record)
         events = EventHistory(destinations.clients)
-        attributor = cast("Attributor", SimpleNamespace(events=events, attribute=attribute))
-        context = create_listed_context(document, destinations.topic, attribution=bool(attribute), **settings)
-        comparison = Comparison(document=document, owner=None, inputs=inputs, attributor=attributor)
+        if trail:
+            events = trail.open()
+        state = StackState(ref=REF, version=8, records={"Bucket": BUCKET}, origin=StateOrigin(etag="e"))
+        history = FindingHistory(stack=REF.name, region=REF.region)
+        finder = AuthorFinder(
+            state=state, events=events, history=history, redact=function.redactor.sanitize_text
+        )
+        context = create_listed_context(document, destinations.topic, attribution=bool(trail), **settings)
+        comparison = Comparison(document=document, owner=None, inputs=inputs, author_finder=finder)
         return publish_when_finished(context, comparison)
 
     return publish

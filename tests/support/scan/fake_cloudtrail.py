@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Sequence
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any, cast
@@ -14,7 +13,9 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ResourceState, StackRef, StackState, StateOrigin
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.findings.edits import Author
+from driftwarden.findings.history import FindingHistory
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.cloudtrail.marks import RegionMarks
@@ -25,6 +26,10 @@ ACCOUNT = "111122223333"
 URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
 QUEUE = "AWS::SQS::Queue"
 TIMEOUT = replace(make_report(make_drifted(aws=120)).findings[0], logical_id="Orders")
+ORDERS = ResourceState(
+    logical_id="Orders", resource_type=QUEUE, physical_id=URL, properties={"VisibilityTimeout": 30}
+)
+SECRET = "planted-secret-7f3a"
 NOW = "2026-03-01T12:00:00Z"
 DENIED = ClientError({"Error": {"Code": "AccessDeniedException"}}, "LookupEvents")
 
@@ -51,21 +56,23 @@ class FakeCloudTrail:
         more = {"NextToken": str(number + 1)} if rest or key in self.endless else {}
         return {"Events": [{"CloudTrailEvent": json.dumps(item)} for item in page], **more}
 
-    def create_attributor(self, names: Sequence[str] = ("Orders",), *triggers: Any) -> Attributor:
-        records = {
-            name: ResourceState(logical_id=name, resource_type=QUEUE, physical_id=URL, properties={})
-            for name in names
-        }
-        origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
+    def open(self) -> EventHistory:
         clients = cast(Clients, SimpleNamespace(account_id=ACCOUNT, retrying_client=lambda *_: self))
-        return Attributor(
-            state=StackState(ref=StackRef("Shop", "us-east-1"), version=8, records=records, origin=origin),
-            findings=[replace(TIMEOUT, logical_id=name) for name in names],
-            events=EventHistory(clients, self.deadline, lambda: self.marks),
-            triggers={"Orders": list(map(parse_write_event, triggers))},
-        )
+        return EventHistory(clients, self.deadline, lambda: self.marks)
 
-    def look_up(
-        self, *triggers: Any, finding: Finding = TIMEOUT, since: str = "", previous: Any = None
-    ) -> Any:
-        return self.create_attributor(["Orders"], *triggers).find_author(finding, since, NOW, str, previous)
+    def create_finder(self, resource: ResourceState = ORDERS, since: str = "", **fields: Any) -> AuthorFinder:
+        """Return a finder for a cdkd stack that was deployed at 10:00, and last scanned at `since`."""
+        origin = StateOrigin(bucket="b", key="k", etag="e", last_modified="2026-03-01T10:00:00+00:00")
+        records = {resource.logical_id: resource}
+        finder = AuthorFinder(
+            state=StackState(ref=StackRef("Shop", "us-east-1"), version=8, records=records, origin=origin),
+            events=self.open(),
+            history=FindingHistory(stack="Shop", region="us-east-1", read_at={"": since} if since else {}),
+            redact=lambda text: text.replace(SECRET, "***"),
+            now=NOW,
+        )
+        return replace(finder, **fields)
+
+    def look_up(self, *triggers: Any, finding: Finding = TIMEOUT, since: str = "") -> Author:
+        events = {"Orders": list(map(parse_write_event, triggers))}
+        return self.create_finder(since=since, triggers=events).find(finding)

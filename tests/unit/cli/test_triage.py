@@ -14,6 +14,7 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.edits import Author, AuthorState
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import FindingState, TrackedFinding
 from driftwarden.findings.parts import (
@@ -22,7 +23,7 @@ from driftwarden.findings.parts import (
 )
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
+from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 
@@ -36,6 +37,7 @@ WRITE_EVENT = WriteEvent(
     role="Admin",
     tool="console",
 )
+WRITER = replace(WRITE_EVENT.to_writer("", str), certainty="exact")
 EVIL = "x\x1b[31m</script><img src=x onerror=alert(1)>"
 
 
@@ -133,25 +135,31 @@ class TestExplain:
     @pytest.mark.parametrize(
         ("response", "expected"),
         [
-            ((None, "CloudTrail lookup failed (AccessDenied)"), "CloudTrail lookup failed"),
-            ((None, ""), "no matching CloudTrail event"),
             (
-                (WRITE_EVENT.to_actor("exact", str), ""),
+                Author(state=AuthorState.PENDING, doubt="the lookup failed"),
+                "unknown, because the lookup failed",
+            ),
+            (
+                Author(state=AuthorState.PENDING, identities=(replace(WRITER, is_earlier=True),)),
+                "earlier writer: ann\\u001b@shop (role Admin): SetQueueAttributes at",
+            ),
+            (
+                Author(state=AuthorState.UNCONFIRMED, identities=(WRITER,)),
                 "ann\\u001b@shop (role Admin): SetQueueAttributes at 2026-03-01T11:00:00Z, console",
             ),
         ],
-        ids=["denied", "no-match", "match"],
+        ids=["denied", "earlier writer", "match"],
     )
     def test_author_is_looked_up(
         self, run: CliRunner, monkeypatch: pytest.MonkeyPatch, response: Any, expected: str
     ) -> None:
         requested: list[str] = []
 
-        def look_up(_attributor: Any, finding: Any, *_: Any) -> Any:
+        def look_up(_finder: Any, finding: Any) -> Any:
             requested.append(finding.logical_id)
             return response
 
-        monkeypatch.setattr(Attributor, "find_author", look_up)
+        monkeypatch.setattr(AuthorFinder, "find", look_up)
         result = run("explain", "Shop", "Queue")
         assert (result.status, requested) == (0, ["Queue"])
         assert expected in result.out

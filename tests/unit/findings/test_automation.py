@@ -9,14 +9,15 @@ import pytest
 
 from driftwarden.findings.authors import MAX_EDITS
 from driftwarden.findings.automation import EditReview, Verdict
-from driftwarden.findings.edits import Author, AuthorState, Edit
+from driftwarden.findings.edits import Author, AuthorState, Edit, Writer
 from driftwarden.findings.model import ConfirmedValue, FindingState, Revisions
 from driftwarden.findings.sent import SentAlert
 from tests.support.notifications.builders import CRITICAL, HIGH, LOW, NOW, ago, make_finding, make_sent
 
 
 def make_edit(role: str = "", state: AuthorState = AuthorState.CONFIRMED, **fields: Any) -> Edit:
-    author = Author(state=state, role=role, writers=tuple(filter(None, [role])), doubt="it is late")
+    identities = (Writer(person=role),) if role else ()
+    author = Author(state=state, role=role, identities=identities, doubt="it is late")
     edit = Edit(revision=0, digest="1", level=HIGH, seen_at=NOW, author=author)
     return replace(edit, can_wait=state is AuthorState.PENDING, **fields)
 

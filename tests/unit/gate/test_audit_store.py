@@ -116,12 +116,21 @@ def test_malformed_vote_is_not_counted(bucket: MemoryBucket, store: AuditStore) 
 
 
 @table(
-    "who, text",
-    {"known": (Mock(description="ann"), "ann"), "unknown": (None, "someone unknown, before noon")},
+    "who, earlier, text",
+    {
+        "known": (Mock(description="ann"), (), "ann"),
+        "unknown": (None, (), "someone unknown, before noon"),
+        "earlier writer": (Mock(description="ann"), ("role Admin",), "ann; earlier writer: role Admin"),
+    },
 )
-def test_editors(store: AuditStore, who: object, text: str) -> None:
+def test_editors(store: AuditStore, who: object, earlier: tuple[str, ...], text: str) -> None:
     with patch("driftwarden.gate.audit_store.load_history") as load:
         load.return_value.record.open_findings = [
-            Mock(logical_id="Orders", path="A", attribution=Mock(who=who), timeline=Mock(since="noon"))
+            Mock(
+                logical_id="Orders",
+                path="A",
+                attribution=Mock(who=who, earlier_writers=earlier),
+                timeline=Mock(since="noon"),
+            )
         ]
         assert list(store.get_editors(PLAN.plan).values()) == [text]

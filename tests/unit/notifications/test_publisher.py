@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
@@ -15,10 +15,11 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome, Severity, SeverityLevel
 from driftwarden.findings import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
-from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
 from driftwarden.secrets.redact import Redactor
 from tests.support.notifications.alerts import format_email
 from tests.support.reports.builders import ScannedResource
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
+from tests.support.scan.fake_cloudtrail import ACCOUNT, FakeCloudTrail
 
 Factory = Callable[..., Any]
 FINISHED = datetime(2025, 1, 31, 8, 16, 30, tzinfo=UTC)
@@ -286,31 +287,22 @@ class TestAttribution:
         return replace(drifted, changes=(replace(change, severity=overwritten),))
 
     @pytest.fixture
-    def lookups(self) -> list[list[str]]:
-        return []
+    def trail(self) -> Callable[..., FakeCloudTrail]:
+        def make_trail(*people: str, earlier: str = "") -> FakeCloudTrail:
+            def make_record(person: str, status: str, time: str) -> dict[str, Any]:
+                request = {"bucketName": "files", "VersioningConfiguration": {"Status": status}}
+                return build_record("s3", "PutBucketVersioning", request) | {
+                    "eventTime": f"2025-01-31T{time}:00Z",
+                    "userIdentity": build_role_session("Admin", ACCOUNT, person),
+                    "sessionCredentialFromConsole": "true",
+                }
 
-    @pytest.fixture
-    def trail(self, lookups: list[list[str]]) -> Callable[..., Any]:
-        def make_lookup(person: str = "ann", **fields: Any) -> Callable[..., Any]:
-            write_event = WriteEvent(
-                event_id="e-1",
-                time="2025-01-31T08:00:00Z",
-                name="PutBucketVersioning",
-                source="s3.amazonaws.com",
-                region="us-east-1",
-                person=person,
-                role="Admin",
-                tool="console",
-            )
+            records = [make_record(person, "Suspended", "08:00") for person in people]
+            if earlier:
+                records.append(make_record(earlier, "Enabled", "07:00"))
+            return FakeCloudTrail(*records)
 
-            def attribute(findings: Sequence[Any], redact: Callable[[str], str]) -> dict[str, Any]:
-                lookups.append([finding.logical_id for finding in findings])
-                actor = replace(write_event.to_actor("exact", redact), **fields)
-                return {finding.key: actor if person else None for finding in findings}
-
-            return attribute
-
-        return make_lookup
+        return make_trail
 
     def test_alert_and_report_include_actor(
         self,
@@ -320,7 +312,7 @@ class TestAttribution:
         deliver: Factory,
         trail: Factory,
     ) -> None:
-        delivery = deliver(document(drifted), trail())
+        delivery = deliver(document(drifted), trail("ann"))
         (alert,) = _receive_alerts(destinations)
         assert alert["findings"][0]["status"]["who"]["person"] == "ann"
         assert "By ann (Admin) at 2025-01-31T08:00:00Z, with PutBucketVersioning" in format_email(alert)
@@ -335,10 +327,10 @@ class TestAttribution:
         deliver: Factory,
         trail: Factory,
     ) -> None:
-        deliver(document(drifted), trail(certainty="resource only", others=("bob", "mal")))
+        deliver(document(drifted), trail("ann", "bob", "mal", earlier="eve"))
         text = " ".join(format_email(_receive_alerts(destinations)[0]).split())
         assert "Possibly by ann (Admin)" in text
-        assert "Or by bob, mal." in text
+        assert "Or by bob (role Admin), mal (role Admin). Earlier writer: eve (role Admin)." in text
 
     def test_late_event_updates_finding_without_alert(
         self,
@@ -348,9 +340,9 @@ class TestAttribution:
         deliver: Factory,
         trail: Factory,
     ) -> None:
-        deliver(document(drifted), trail(person=""))
+        deliver(document(drifted), trail())
         assert len(_receive_alerts(destinations)) == 1
-        later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
+        later = deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail("ann"))
         assert _receive_alerts(destinations) == []
         stored = destinations.s3.get_object(Bucket="reports", Key=later.location.key)["Body"].read()
         assert json.loads(stored)["findings"][0]["status"]["who"]["person"] == "ann"
@@ -361,12 +353,13 @@ class TestAttribution:
         drifted: ScannedResource,
         deliver: Factory,
         trail: Factory,
-        lookups: list[list[str]],
     ) -> None:
-        deliver(document(drifted), trail())
-        deliver(document(drifted, finished=FINISHED + timedelta(minutes=20)), trail())
-        deliver(document(drifted, finished=FINISHED + timedelta(hours=3)), trail())
-        assert lookups == [["Bucket"], ["Bucket"], []]
+        requests = []
+        for minutes in (0, 20, 180):
+            events = trail("ann")
+            deliver(document(drifted, finished=FINISHED + timedelta(minutes=minutes)), events)
+            requests.append(len(events.requests))
+        assert requests == [1, 1, 0]
 
     def test_actor_name_is_redacted(
         self,
@@ -378,7 +371,9 @@ class TestAttribution:
         redactor: Redactor,
     ) -> None:
         redactor.add(SECRET)
-        deliver(document(drifted), trail(person=f"ann {SECRET}"))
+        events = trail("ann")
+        events.pages["ReadOnly"][0][0]["userIdentity"] = {"type": "IAMUser", "userName": f"ann {SECRET}"}
+        deliver(document(drifted), events)
         (alert,) = _receive_alerts(destinations)
         assert alert["findings"][0]["status"]["who"]["person"] == "ann ***"
         for row in destinations.s3.list_objects_v2(Bucket="reports")["Contents"]:

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from driftwarden.core.finding_status import ChangeActor, FindingStatus
+from driftwarden.core.finding_status import ChangeActor, FindingStatus, format_earlier_writers
 from driftwarden.core.findings import Kind, Source
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
@@ -109,6 +109,13 @@ class AlertFinding(AlertEntry):
         if self.status is None:
             return None
         return self.status.who
+
+    @property
+    def earlier_writers(self) -> str:
+        """A text that names who else wrote the property since the last scan, or ""."""
+        if self.status is None:
+            return ""
+        return format_earlier_writers(self.status.earlier_writers)
 
 
 class AlertNotice(AlertEntry):

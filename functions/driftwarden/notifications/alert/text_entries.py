@@ -77,16 +77,17 @@ def format_author(finding: AlertFinding) -> str:
     """Say who made an open finding's change and when, or that this is unknown."""
     if finding.status is None:
         return ""
-    who = finding.author
-    if who is None:
-        return f"Seen since {finding.status.since}, author unknown."
-    person = who.person
-    if who.role:
-        person += f" ({who.role})"
-    person = shorten_middle(person, _PERSON_LENGTH)
-    text = f"{_CERTAINTY_LABELS[who.certainty]} {person} at {who.time}, with {who.event}."
-    if who.others:
-        text += f" Or by {shorten_middle(', '.join(who.others), _TEXT_LENGTH)}."
+    text = f"Seen since {finding.status.since}, author unknown."
+    if who := finding.author:
+        person = who.person
+        if who.role:
+            person += f" ({who.role})"
+        person = shorten_middle(person, _PERSON_LENGTH)
+        text = f"{_CERTAINTY_LABELS[who.certainty]} {person} at {who.time}, with {who.event}."
+        if who.others:
+            text += f" Or by {shorten_middle(', '.join(who.others), _TEXT_LENGTH)}."
+    if earlier := finding.earlier_writers:
+        text += f" {shorten_middle(earlier[0].upper() + earlier[1:], _TEXT_LENGTH)}."
     return text
 
 
@@ -114,6 +115,8 @@ def _format_transient(finding: AlertFinding) -> EntryText:
     seen = f"Seen at {finding.seen_at}"
     if finding.author:
         seen += f", changed by {shorten_middle(finding.author.summary, LINE_LENGTH)}"
+    if finding.earlier_writers:
+        seen += f"; {shorten_middle(finding.earlier_writers, _TEXT_LENGTH)}"
     return _build_text(finding, finding.path, rating, f"{seen}. It has ended: {finding.reason}.")
 
 

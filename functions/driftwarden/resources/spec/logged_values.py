@@ -14,6 +14,8 @@ class LoggedValue:
         constant: Instead of `field`, the value that the operation always writes.
         resolved_field: Where the response has the full form of `field`. A response also repeats what others
             wrote, so this applies only to a record that has both fields.
+        registered_by: If the value names a revision, as `FAMILY:NUMBER` does: the operation that creates a
+            revision, and the dotted path of the new revision's ARN in its record.
     """
 
     operation: str
@@ -22,3 +24,4 @@ class LoggedValue:
     field: str = ""
     constant: str = ""
     resolved_field: str = ""
+    registered_by: tuple[str, str] | None = None

@@ -5,5 +5,5 @@ searches for those writes. The events have three uses:
 
 - Between scheduled scans, `change_events/` finds the resources that an event from EventBridge names.
 - At the start of a fleet's run, `marks.py` tells which services had writes, and must be read again.
-- After a scan, `attribution/` finds the author of each finding.
+- `attribution/` finds the author of each finding.
 """

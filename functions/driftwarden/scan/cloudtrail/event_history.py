@@ -55,6 +55,9 @@ class EventHistory:
         clients: Clients for the account.
         deadline: No request starts after this `time.monotonic` value.
         load_marks: Returns the marks of all accounts. Called on first use.
+
+    Attributes:
+        error: The failure of a request. No further one is then sent.
     """
 
     def __init__(
@@ -69,7 +72,7 @@ class EventHistory:
         self._read_windows: dict[str, list[Window]] = defaultdict(list)
         self._records: dict[str, dict[str, Record]] = defaultdict(dict)
         self._name_searches: set[tuple[str, Window]] = set()
-        self._error: EventHistoryError | None = None
+        self.error: EventHistoryError | None = None
         self._next_request = 0.0
         self._pages = 0
 
@@ -180,8 +183,8 @@ class EventHistory:
         return {}
 
     def _send(self, region: str, request: Mapping[str, Any]) -> Mapping[str, Any]:
-        if self._error:
-            raise self._error
+        if self.error:
+            raise self.error
         if time.monotonic() >= self._deadline:
             raise _BudgetExceededError("Event history could not be read in time")
         time.sleep(max(0.0, self._next_request - time.monotonic()))
@@ -194,8 +197,8 @@ class EventHistory:
             advice = "try again later"
             if code in ACCESS_DENIED_CODES:
                 advice = "allow cloudtrail:LookupEvents"
-            self._error = EventHistoryError(f"CloudTrail lookup failed ({code}); {advice}")
-            raise self._error from error
+            self.error = EventHistoryError(f"CloudTrail lookup failed ({code}); {advice}")
+            raise self.error from error
 
 
 def _parse_record(event: Mapping[str, Any]) -> Record:

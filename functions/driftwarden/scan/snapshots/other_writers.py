@@ -11,20 +11,18 @@ from collections.abc import Sequence
 from datetime import timedelta
 from functools import cached_property
 from typing import Any, Final
-from urllib.parse import unquote
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
+from driftwarden.findings.edits import AuthorQuery
 from driftwarden.resources.spec.identity import classify_id
+from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
-from driftwarden.scan.cloudtrail.change_events.resource_index import (
-    ResourceIndex,
-    build_resource_index,
-    hash_mentioned_identifiers,
-)
+from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
+from driftwarden.scan.cloudtrail.change_events.resource_index import UNIQUE_ID_FORMS, find_parents
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError, Record
 from driftwarden.scan.snapshots.document import SideEffects, StackOperation
 
@@ -47,37 +45,40 @@ class WriterSearch:
     ) -> bool:
         """Return whether a write that is no part of the deploys may have made one of the changes.
 
-        A write after `effects.since` counts if it names the resource, one of the new ids, or no resource.
-        A write shortly before it may have taken effect late. That counts only if it names both the resource
-        and a changed property, and is not CloudFormation's.
+        A write after `effects.since` counts if it may be for the resource. AWS derives values from each
+        other, so the property does not matter. A write shortly before it may have taken effect late. That
+        counts only if it sets a changed property, and is not CloudFormation's.
         """
         records = self._list_writes(resource.resource_type, window)
-        own = [entry for entry in self._index.resources if entry.logical_id == resource.logical_id]
         callers = self._list_callers(effects)
-        properties = {str(c.path[0]).lower() for c in changes}
-        # An instance can get a security group through a request that names only its network interface. So
-        # also look for the generated ids in the new values, such as `sg-0a1b2c3d`.
-        live_texts = iter_strings([change.live for change in changes])
-        new_ids = {text for text in live_texts if classify_id(text) == "hex"}
-
         for record in records:
-            if not is_service_write(record, resource.resource_type):
-                continue
-            references = get_resource_references(record)
-            texts = list(map(unquote, iter_strings(references)))
-            is_named = any(entry.is_named(hash_mentioned_identifiers(texts)) for entry in own)
             if str(record.get("eventTime")) < effects.since:
-                sets_property = properties & {key.lower() for key, _ in iter_fields(references)}
-                is_writer = is_named and sets_property and not is_invoked_by(record, "cloudformation")
+                is_writer = _sets_any(record, resource, changes) and not is_invoked_by(
+                    record, "cloudformation"
+                )
             else:
-                is_writer = is_named or new_ids.intersection(texts) or not _names_any(references)
+                is_writer = self._may_target(record, resource, changes)
             if is_writer and not any(_is_part_of(record, item, callers) for item in effects.operations):
                 return True
         return False
 
+    def _may_target(self, record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+        """Return whether a write is for the resource or a parent, has a related id, or names no resource."""
+        if not is_service_write(record, resource.resource_type):
+            return False
+        if any(targets_resource(record, item) for item in (resource, *self._parents[resource.logical_id])):
+            return True
+        # An instance can get a security group through a request that names only its network interface. So
+        # also look for generated ids, such as `sg-0a1b2c3d`, in the new values.
+        live_texts = iter_strings([change.live for change in changes])
+        ids = {text for text in live_texts if classify_id(text) == "hex"}
+        ids |= {part for part in resource.physical_id.split("|") if classify_id(part) in UNIQUE_ID_FORMS}
+        references = get_resource_references(record)
+        return not ids.isdisjoint(iter_strings(references)) or not _names_any(references)
+
     @cached_property
-    def _index(self) -> ResourceIndex:
-        return build_resource_index(self._state, account=self._account, scanner="")
+    def _parents(self) -> dict[str, list[ResourceState]]:
+        return find_parents(self._state.records.values())
 
     def _list_writes(self, resource_type: str, window: Window) -> list[Record]:
         records, is_complete = self._events.list_writes(resource_type, self._state.ref.region, window)
@@ -102,6 +103,13 @@ class WriterSearch:
                 if is_update and str(get_value(record, ("requestParameters", "stackName"))) in names:
                     callers.add(str(get_value(record, ("userIdentity", "arn"))))
         return callers
+
+
+def _sets_any(record: Record, resource: ResourceState, changes: Sequence[Difference]) -> bool:
+    """Return whether a write sets one of the changed properties, to any value."""
+    any_value = AuthorQuery(seen_at="")
+    effects = {find_effect(record, resource, change.path[:1], any_value) for change in changes}
+    return Effect.HIDDEN_VALUE in effects
 
 
 def _get_window(operation: StackOperation) -> Window:

@@ -143,15 +143,27 @@ class TestAuthors:
         assert shop.list_authors() == {"VisibilityTimeout": "mal"}
 
     def test_correction_and_doubt_reach_status_csv_and_history(self, shop: Shop) -> None:
-        shop.edit("ana", VisibilityTimeout="90")
+        shop.edit("ana", VisibilityTimeout="120")
         late = shop.edit("mal", VisibilityTimeout="120")
         shop.records.remove(late)
         shop.scan()
-        assert shop.list_authors() == {"VisibilityTimeout": "probably ana"}
+        assert shop.list_authors() == {"VisibilityTimeout": "ana"}
         shop.records.append(late)
         assert shop.scan() == []
         for command in (("status",), ("status", "--format", "csv"), ("history",)):
             assert "possibly mal or ana" in shop.account.run(*command).out, command
+
+    def test_writer_of_another_value_is_named_only_as_an_earlier_writer(self, shop: Shop) -> None:
+        shop.edit("ana", VisibilityTimeout="90")
+        late = shop.edit("mal", VisibilityTimeout="120")
+        shop.records.remove(late)
+        shop.scan()
+        status = shop.alerts[0]["findings"][0]["status"]
+        assert (status.get("who"), status["earlierWriters"]) == (None, ["ana"])
+        shop.records.append(late)
+        text = shop.account.run("explain", "Shop", "Jobs", "--source", "cloudformation").out
+        assert "mal: SetQueueAttributes" in text
+        assert "earlier writer: ana: SetQueueAttributes" in text
 
     def test_author_is_final_once_history_has_caught_up(self, shop: Shop) -> None:
         record = shop.edit("ana", VisibilityTimeout="90")

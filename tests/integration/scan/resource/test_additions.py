@@ -10,11 +10,12 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.scan.cloudtrail.attribution.certainty import rate_write
+from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
+from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state import StateStore
 from tests.support.reverts.additions import (
@@ -358,7 +359,12 @@ def test_addition_is_attributed_to_the_event_that_created_it(sandbox: Sandbox) -
         )
     ]
     (finding,) = scan_parent(sandbox)
-    assert [rate_write(event, finding) for event in events] == ["exact", "resource only"]
+    function = ResourceState(
+        logical_id="Parent", resource_type=finding.resource_type, physical_id="fn", properties={}
+    )
+    query = build_query(finding.path, finding.live, finding.expected, after="", seen_at="")
+    effects = [find_effect(event, function, finding.path, query) for event in events]
+    assert effects == [Effect.SAME_VALUE, Effect.POSSIBLE]
 
 
 def test_yaml_definition_explains_only_its_own_routes(sandbox: Sandbox) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
+from driftwarden.findings.edits import Author
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.reports.document import ScannerInfo
@@ -22,7 +22,7 @@ class ResourceDetails:
         report: A new or stored scan, limited to the resource.
         finding_id: The finding that was asked for, or the name by which the resource was.
         history: The stack's finding history, or None without a deployment.
-        authors: The author of each finding, if any, and the error of its lookup, by path.
+        authors: The author of each finding, by path.
     """
 
     report: StackReport
@@ -30,7 +30,7 @@ class ResourceDetails:
     finding_id: str = ""
     decisions: Sequence[Explanation] = ()
     history: FindingHistory | None = None
-    authors: Mapping[str, tuple[ChangeActor | None, str]] = field(default_factory=dict)
+    authors: Mapping[str, Author] = field(default_factory=dict)
     report_url: str = ""
     scanner: ScannerInfo | None = None
 

@@ -32,7 +32,6 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.reports.storage.keys import build_report_key
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.attributor import Attributor
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_single_resource
@@ -149,8 +148,7 @@ def _scan(
         raise ReadError(resource.reason)
 
     events = open_event_history(bucket, session.clients)
-    attributor = Attributor(state=state, findings=scan.report.findings, events=events)
-    authors = find_authors(session, attributor, scan.report.findings, stored.history)
+    authors = find_authors(session, state, scan.report.findings, events, stored.history)
 
     physical_id = session.redactor.sanitize_text(mask_physical_id(record, state.records))
     return ResourceDetails(

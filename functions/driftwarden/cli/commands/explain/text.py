@@ -27,9 +27,8 @@ from driftwarden.scan.explanation import Explanation
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
 _MAX_RULES: Final = 25
-_NO_EVENT: Final = (
-    "no matching CloudTrail event (events take minutes to appear; "
-    "data events and events older than 90 days are not available)"
+_LOOKUP_LIMITS: Final = (
+    "Events take minutes to appear, and data events and events older than 90 days are not available."
 )
 
 
@@ -160,18 +159,21 @@ def _format_history(details: ResourceDetails) -> Iterator[StyledLine]:
 
 
 def _format_authors(details: ResourceDetails) -> Iterator[str]:
-    authors = {
-        item.path: (item.attribution.who, "") for item in details.tracked if item.attribution.who
-    } | dict(details.authors)
-    for path, (actor, error) in authors.items():
+    stored = {item.path: item.attribution.author for item in details.tracked if item.attribution.author}
+    authors = stored | dict(details.authors)
+    for path, author in authors.items():
         prefix = ""
         if path and len(authors) > 1:
             prefix = f"{path}: "
-        if actor:
-            yield prefix + actor.description
-            yield f"  {actor.url}"
+        if author.who:
+            yield prefix + author.who.description
+            yield f"  {author.who.url}"
         else:
-            yield prefix + (error or _NO_EVENT)
+            yield f"{prefix}{replace(author, identities=author.writers).description}. {_LOOKUP_LIMITS}"
+        for writer in author.identities:
+            if writer.is_earlier:
+                yield f"{prefix}earlier writer: {writer.name}: {writer.event} at {writer.time}, {writer.tool}"
+                yield f"  {writer.url}"
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:

@@ -144,6 +144,7 @@ SERVICE = ResourceType(
             "TaskDefinition",
             field="requestParameters.taskDefinition",
             resolved_field="responseElements.service.taskDefinition",
+            registered_by=("RegisterTaskDefinition", "responseElements.taskDefinition.taskDefinitionArn"),
         ),
     ),
     attributes={"Name": id_after("/"), "ServiceArn": "{id}"},

@@ -163,6 +163,7 @@ def _translate_rule_id(rule: DeployedResource) -> str:
 
 RULE = ResourceType(
     name="AWS::Events::Rule",
+    logged_id_fields=("eventBusName", "name"),
     logged_values=(
         LoggedValue("EnableRule", "State", constant="ENABLED"),
         LoggedValue("DisableRule", "State", constant="DISABLED"),

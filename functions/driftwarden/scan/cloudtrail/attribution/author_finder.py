@@ -1,7 +1,7 @@
 """Reads the writes to a finding's resource from CloudTrail, and passes them to `decide_author`.
 
 CloudTrail delivers records late. An author therefore keeps its `query` for as long as later scans must repeat
-the lookup, which can confirm a PENDING author or withdraw a CONFIRMED one.
+the lookup, which can add a writer, confirm a PENDING author or withdraw a CONFIRMED one.
 """
 
 from __future__ import annotations
@@ -11,24 +11,47 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any
+from operator import attrgetter
+from typing import Any, NamedTuple
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed
-from driftwarden.core.model import Path, StackRef, StackState
-from driftwarden.core.roles import shorten_role
+from driftwarden.core.formatting.timestamps import format_timestamp, has_elapsed, shift_timestamp
+from driftwarden.core.model import Path, ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.property_paths import get_value
 from driftwarden.findings.digests import identify_value
-from driftwarden.findings.edits import Author, AuthorQuery, AuthorState
+from driftwarden.findings.edits import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.history import FindingHistory
 from driftwarden.findings.model import EVENT_HISTORY_LAG, TrackedFinding
-from driftwarden.scan.cloudtrail.attribution.confirmation import PropertyWrite, Writer, decide_author
-from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
+from driftwarden.scan.cloudtrail.attribution.confirmation import (
+    CERTAINTY_BY_EFFECT,
+    PropertyWrite,
+    Search,
+    build_pending_author,
+    decide_author,
+    rank_identities,
+)
+from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect, may_write
 from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
-from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
-from driftwarden.scan.cloudtrail.attribution.resource_writes import get_deployment_time, list_resource_writes
-from driftwarden.scan.cloudtrail.event_history import EVENT_RETENTION, EventHistory, EventHistoryError
+from driftwarden.scan.cloudtrail.attribution.registrations import Revision, find_revision
+from driftwarden.scan.cloudtrail.attribution.resource_writes import (
+    LONG_SEARCH_PAGES,
+    get_deployment_time,
+    get_search_start,
+    list_resource_writes,
+)
+from driftwarden.scan.cloudtrail.attribution.written_values import get_declaration_or_empty
+from driftwarden.scan.cloudtrail.event_history import EVENT_RETENTION, EventHistory, EventHistoryError, Record
+
+
+class _Subject(NamedTuple):
+    """A property of a resource. An empty path stands for the resource's deletion."""
+
+    logical_id: str
+    path: Path
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,28 +73,32 @@ class AuthorFinder:
     triggers: Mapping[str, Sequence[WriteEvent]] = field(default_factory=dict)
 
     def find(self, finding: Finding) -> Author:
-        """Return the author of a finding's live value. A failed request gives a pending one."""
+        """Return the author of a finding's live value or deletion. A failed request gives a pending one."""
+        subject = _Subject(finding.logical_id, finding.path)
         tracked = self._tracked.get((finding.logical_id, format_path(finding.path)))
         if tracked is None or not _has_same_value(tracked, finding):
-            return self.find_new(finding.logical_id, finding.path, finding.live)
-        if tracked.attribution.author:
-            return self.refresh(finding.logical_id, finding.path, tracked.attribution.author, self.now)
-        seen_at = tracked.timeline.since
-        if tracked.suppression:
-            seen_at = tracked.timeline.last_seen  # Its `since` stays when the hidden value changes.
-        query = build_query(finding.live, tracked.attribution.edited_after, seen_at)
-        return self._look_up(finding.logical_id, finding.path, query, seen_at)
+            query = _describe(finding, self.history.get_read_time(finding.logical_id), self.now)
+            known = [*self._list_callers(subject, query), *self._list_late_writers(subject, tracked)]
+            return self._look_up(subject, query, known, self.now)
+
+        author = tracked.attribution.author
+        if author is None:
+            seen_at = tracked.timeline.since
+            if tracked.suppression:
+                seen_at = tracked.timeline.last_seen  # Its `since` stays when the hidden value changes.
+            query = _describe(finding, tracked.attribution.edited_after, seen_at)
+            return self._look_up(subject, query, self._list_callers(subject, query), seen_at)
+        if author.query:
+            # An earlier release described the value in less detail.
+            author = replace(author, query=_describe(finding, author.query.after, author.query.seen_at))
+        return self.refresh(finding.logical_id, finding.path, author, self.now)
 
     def find_new(self, logical_id: str, path: Path, value: Any) -> Author:
         """Return the author of a redacted value that the last scan of its resource did not show."""
-        query = build_query(value, self.history.get_read_time(logical_id), self.now)
-        author = self._look_up(logical_id, path, query, self.now)
-        # While event history shows no writer, the only caller in the change events is the likely one.
-        callers = {self._identify(event) for event in self.triggers.get(logical_id, ())}
-        if author.state is AuthorState.PENDING and not author.writers and len(callers) == 1:
-            (caller,) = callers
-            return replace(author, role=caller.role, writers=(caller.name,))
-        return author
+        subject = _Subject(logical_id, path)
+        after = self.history.get_read_time(logical_id)
+        query = build_query(path, value, None, after=after, seen_at=self.now)
+        return self._look_up(subject, query, self._list_callers(subject, query), self.now)
 
     def refresh(self, logical_id: str, path: Path, author: Author, last_seen: str) -> Author:
         """Repeat the lookup of an earlier scan, unless its result is final.
@@ -80,57 +107,145 @@ class AuthorFinder:
             logical_id: The finding's resource.
             path: The finding's path.
             author: The earlier result.
-            last_seen: When a scan last showed the value. Anyone who wrote before that may be its author.
+            last_seen: When a scan last showed the value. While the author is pending, anyone who wrote before
+                that counts as a writer, because a masked value can change unnoticed.
         """
         query = author.query
         if query is None:
             return author
-        if author.state is AuthorState.CONFIRMED:
-            return self._check_late_records(logical_id, path, author, query)
-        found = self._look_up(logical_id, path, query, last_seen)
-        if found.state is AuthorState.PENDING and not found.writers:
-            return replace(found, role=author.role, writers=author.writers)
+        subject = _Subject(logical_id, path)
+        if author.state is AuthorState.PENDING:
+            return self._look_up(subject, query, author.identities, last_seen)
+        try:
+            found = self._search(subject, query, author.identities, query.seen_at)
+        except EventHistoryError:
+            return author
+        # Only a late record of another identity withdraws a confirmation.
+        if author.confirmed_role and all(_is_role(writer, author.role) for writer in found.identities):
+            return replace(author, query=found.query)
         return found
 
-    def _check_late_records(self, logical_id: str, path: Path, author: Author, query: AuthorQuery) -> Author:
-        """Keep a confirmed author, unless a record of another writer has arrived since."""
-        found = self._look_up(logical_id, path, query, query.seen_at)
-        if set(found.writers) - set(author.writers):
-            return found
-        return replace(author, query=found.query)
+    def _list_callers(self, subject: _Subject, query: AuthorQuery) -> list[Writer]:
+        """Return the callers in the change events, which can arrive minutes before their records."""
+        start = max(get_search_start(self.state, query.after), get_deployment_time(self.state))
+        callers = []
+        for event in self.triggers.get(subject.logical_id, ()):
+            resource = self.state.records.get(subject.logical_id)
+            is_in_window = start <= event.time <= query.seen_at
+            if resource and is_in_window and may_write(event.name, resource.resource_type, subject.path):
+                callers.append(self._to_writer(event))
+        return callers
 
-    def _look_up(self, logical_id: str, path: Path, query: AuthorQuery, until: str) -> Author:
-        if logical_id not in self.state.records:
-            return Author(state=AuthorState.UNCONFIRMED, doubt="the resource has left the stack")
+    def _list_late_writers(self, subject: _Subject, previous: TrackedFinding | None) -> list[Writer]:
+        """Return who else wrote a replaced value, if that was not known when its author was confirmed."""
+        author = previous and previous.attribution.author
+        if not author or not author.confirmed_role:
+            return []
+        found = self.refresh(subject.logical_id, subject.path, author, self.now)
+        late = [writer for writer in found.identities if not _is_role(writer, author.role)]
+        return [replace(writer, is_earlier=True) for writer in late]
+
+    def _look_up(self, subject: _Subject, query: AuthorQuery, known: Sequence[Writer], until: str) -> Author:
+        """Like `_search`, but a failed request gives a pending author with the `known` writers."""
         try:
-            # To save requests, first skip the time since the fleet's last run, which may have seen the write.
-            if not has_elapsed(query.seen_at, self.now, EVENT_HISTORY_LAG):
-                author = self._read_author(logical_id, path, query, until, skips_latest=True)
-                if author.writers:
-                    return author
-            return self._read_author(logical_id, path, query, until, skips_latest=False)
+            return self._search(subject, query, known, until)
         except EventHistoryError as error:
-            return Author(state=AuthorState.PENDING, doubt=f"the {error}", query=query)
+            search = Search(query=query, now=self.now, is_deletion=not subject.path)
+            return build_pending_author(rank_identities(known), f"the {error}", search)
+
+    def _search(self, subject: _Subject, query: AuthorQuery, known: Sequence[Writer], until: str) -> Author:
+        """Return the author that event history shows. A `known` writer stays until its record is read.
+
+        Raises:
+            EventHistoryError: A request failed.
+        """
+        if subject.logical_id not in self.state.records:
+            doubt = "the resource has left the stack"
+            return Author(state=AuthorState.UNCONFIRMED, identities=tuple(known), doubt=doubt)
+        # To save requests, first skip the time since the fleet's last run, which may have seen the write.
+        if not known and not has_elapsed(query.seen_at, self.now, EVENT_HISTORY_LAG):
+            author = self._read_author(subject, query, known, until, skips_latest=True)
+            if any(writer.certainty == "exact" for writer in author.writers):
+                return author
+        return self._read_author(subject, query, known, until, skips_latest=False)
 
     def _read_author(
-        self, logical_id: str, path: Path, query: AuthorQuery, until: str, *, skips_latest: bool
+        self,
+        subject: _Subject,
+        query: AuthorQuery,
+        known: Sequence[Writer],
+        until: str,
+        *,
+        skips_latest: bool,
     ) -> Author:
+        resource = self.state.records[subject.logical_id]
+        declaration = get_declaration_or_empty(resource.resource_type)
         records, is_complete = list_resource_writes(
-            self.events, self.state, logical_id, (query.after, until), skips_latest=skips_latest
+            self.events, self.state, subject.logical_id, (query.after, until), skips_latest=skips_latest
         )
-        deployed_at = get_deployment_time(self.state)
-        writes = []
+
+        effects = []
+        revision = None
         for record in records:
-            effect = find_effect(record, self.state.records[logical_id], path, query)
-            if effect is Effect.UNRELATED:
-                continue
-            event = parse_write_event(record)
-            # The stack's own deploy is no competing writer, unless it wrote exactly this value.
-            is_deployment = is_invoked_by(record, "cloudformation") and event.time <= deployed_at
-            if effect is Effect.SAME_VALUE or not is_deployment:
+            effect = find_effect(record, resource, subject.path, query)
+            if effect is Effect.SAME_VALUE:
+                revision = revision or find_revision(record, declaration, subject.path)
+            if effect is not Effect.UNRELATED:
+                effects.append((record, effect))
+        if revision:
+            registrations, has_registration = self._list_registrations(resource, revision, records, query)
+            effects += [(record, Effect.INDIRECT) for record in registrations]
+            is_complete = is_complete and has_registration
+
+        writes = _list_unlogged_writes(known, records, query)
+        for record, effect in effects:
+            # The stack's own deploy is no writer, unless it wrote exactly this value.
+            if effect is Effect.SAME_VALUE or not self._is_deploy(record, resource, subject.path):
+                event = parse_write_event(record)
                 # A malformed record has no time, so it may be the last one.
-                writes.append(PropertyWrite(event.time or until, self._identify(event), effect))
-        return decide_author(writes, query, self.now, is_complete=is_complete, is_new=self._is_new(query))
+                writes.append(PropertyWrite(event.time or until, self._to_writer(event), effect))
+        search = Search(
+            query=query,
+            now=self.now,
+            is_complete=is_complete,
+            is_new=self._is_new(query),
+            is_deletion=not subject.path,
+        )
+        return decide_author(writes, search)
+
+    def _list_registrations(
+        self, resource: ResourceState, revision: Revision, records: Sequence[Record], query: AuthorQuery
+    ) -> tuple[list[Record], bool]:
+        """Return the records that may have chosen the content of a revision, and whether none is missing."""
+        recent = [record for record in records if get_field(record, "eventTime") > query.after]
+        registrations = revision.list_earlier_registrations(recent)
+        own = revision.find_registration(records)
+        is_complete = True
+        if own is None and revision.is_implicit:
+            # No scan shows a revision that nothing runs yet, so it can be older than the last scan.
+            older, is_complete = self.events.list_writes(
+                resource.resource_type,
+                self.state.ref.region,
+                (shift_timestamp(query.seen_at, -EVENT_RETENTION), shift_timestamp(query.seen_at)),
+                names=[revision.name],
+                max_pages=LONG_SEARCH_PAGES,
+            )
+            own = revision.find_registration(older)
+        if own is None:
+            return registrations, is_complete
+        return [own, *registrations], True
+
+    def _is_deploy(self, record: Record, resource: ResourceState, path: Path) -> bool:
+        """Return whether a write is part of the stack's last deploy, or of one before it."""
+        if get_field(record, "eventTime") > get_deployment_time(self.state):
+            return False
+        if is_invoked_by(record, "cloudformation"):
+            return True
+        if self.state.ref.source is not SourceKind.CDKD:
+            return False
+        # cdkd deploys with ordinary API calls, so only the declared value sets them apart.
+        declared = build_query(path, get_value(resource.properties, path), None, after="", seen_at=self.now)
+        return find_effect(record, resource, path, declared) is Effect.SAME_VALUE
 
     def _is_new(self, query: AuthorQuery) -> bool:
         """Return whether the search reaches a time without the value. An update of a stack can keep drift."""
@@ -139,17 +254,43 @@ class AuthorFinder:
             start = get_deployment_time(self.state)
         return bool(start) and not has_elapsed(start, self.now, EVENT_RETENTION)
 
-    def _identify(self, event: WriteEvent) -> Writer:
-        role = shorten_role(event.tool_role, self.events.clients.account_id)
-        # A mask could stand for several roles.
-        if role and self.redact(role) == role:
-            return Writer(f"role {role}", role)
-        return Writer(self.redact(event.person), "")
+    def _to_writer(self, event: WriteEvent) -> Writer:
+        return event.to_writer(self.events.clients.account_id, self.redact)
 
     @cached_property
     def _tracked(self) -> dict[tuple[str, str], TrackedFinding]:
         findings = (*self.history.suppressed, *self.history.open_findings)
         return {(finding.logical_id, finding.path): finding for finding in findings}
+
+
+def _describe(finding: Finding, after: str, seen_at: str) -> AuthorQuery:
+    return build_query(
+        remove_target(finding.path), finding.live, finding.expected, after=after, seen_at=seen_at
+    )
+
+
+def _is_role(writer: Writer, role: str) -> bool:
+    return writer.is_tool and writer.role == role
+
+
+def _list_unlogged_writes(
+    known: Sequence[Writer], records: Sequence[Record], query: AuthorQuery
+) -> list[PropertyWrite]:
+    """Return the writes of the `known` writers that no record can rate again."""
+    effects = {certainty: effect for effect, certainty in CERTAINTY_BY_EFFECT.items()}
+    writes = []
+    # A writer that 0.6.0 stored has no key, so it could not be told from its own record.
+    for writer in filter(attrgetter("key"), known):
+        if writer.is_earlier:
+            writes.append(PropertyWrite(writer.time, writer, Effect.INDIRECT))
+        elif not any(_is_record_of(writer, record) for record in records):
+            # The last scan has not seen this write, even if it is shortly before that scan.
+            writes.append(PropertyWrite(query.seen_at, writer, effects[writer.certainty]))
+    return writes
+
+
+def _is_record_of(writer: Writer, record: Record) -> bool:
+    return record.get("eventTime") == writer.time and writer.url.endswith("/" + get_field(record, "eventID"))
 
 
 def _has_same_value(tracked: TrackedFinding, finding: Finding) -> bool:

@@ -7,26 +7,27 @@ A request that does not name the timeout is judged by what its operation is know
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Path, ResourceState
-from driftwarden.core.property_paths import iter_fields
-from driftwarden.findings.digests import digest_live_value
+from driftwarden.core.property_paths import iter_fields, iter_strings
 from driftwarden.findings.edits import AuthorQuery
+from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import RequestBody, Write
 from driftwarden.scan.cloudtrail.attribution.events import is_service_write
-from driftwarden.scan.cloudtrail.attribution.operations import get_operation_name
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
 from driftwarden.scan.cloudtrail.attribution.queries import (
+    digest_names,
+    digest_policy_terms,
     digest_scalars,
+    digest_terms,
     is_scalar,
 )
-from driftwarden.scan.cloudtrail.attribution.resource_names import (
-    mentions_resource,
-    targets_other_resource,
-)
+from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.scan.cloudtrail.attribution.written_values import (
     OTHER_KEYS,
     find_written_properties,
@@ -37,6 +38,15 @@ from driftwarden.scan.cloudtrail.event_history import Record
 from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL
 
 _HIDDEN_TEXTS: Final = ("HIDDEN_DUE_TO_SECURITY_REASONS", "***")
+_REMOVAL: Final = re.compile(
+    r"(Delete|Deregister|Detach|Disable|Disassociate|Release|Remove|Revoke|Schedule|Terminate|Unsubscribe|Untag)"
+    r"(?P<noun>\w*?)(s|Deletion)?"
+)
+_POLICY_PROPERTY: Final = re.compile(r"(?!Redrive|Delivery)\w*Polic(y|ies)(Document)?")
+_ELEMENT_OPERATION: Final = re.compile(
+    r"(Add|Associate|Attach|Authorize|Create|Detach|Disassociate|Remove|Tag|Untag)\w*|DeleteTags"
+)
+"""Operations that change only the elements that they name."""
 
 
 class Effect(Enum):
@@ -46,66 +56,162 @@ class Effect(Enum):
     OTHER_VALUE = auto()
     HIDDEN_VALUE = auto()
     """It set the property, but the record does not show to what."""
+    INDIRECT = auto()
+    """It did not set the property, but wrote something that the value may have been copied from."""
     UNREADABLE = auto()
-    """The record does not show what it changed."""
+    """It was for the resource, but the record does not show what it changed."""
+    UNKNOWN_RESOURCE = auto()
+    """The record does not even show which resource it was for."""
     POSSIBLE = auto()
     """It does not name the property, but nothing rules out that it changed it."""
     UNRELATED = auto()
 
 
 def find_effect(record: Record, resource: ResourceState, path: Path, query: AuthorQuery) -> Effect:
-    """Return what a successful write did to the property at `path`, compared with the queried value."""
+    """Return what a successful write did to the property at `path`, compared with the queried value.
+
+    An empty path stands for the deletion of the resource.
+    """
     if not is_service_write(record, resource.resource_type):
         return Effect.UNRELATED
     request = record.get("requestParameters")
+    is_target = targets_resource(record, resource)
     # CloudTrail omits a request above 100 KB (User Guide, "CloudTrail record contents").
     if not isinstance(request, Mapping) or request.get("omitted") is True:
-        return Effect.UNREADABLE
-    if request.get("dryRun") is True or not mentions_resource(record, resource):
+        if is_target:
+            return Effect.UNREADABLE
+        return Effect.UNKNOWN_RESOURCE
+    if request.get("dryRun") is True or not is_target:
         return Effect.UNRELATED
-    if record.get("eventSource") == CLOUD_CONTROL:
-        return Effect.UNREADABLE
 
     declaration = get_declaration_or_empty(resource.resource_type)
-    if targets_other_resource(request, declaration, resource):
-        return Effect.UNRELATED
+    if not path:
+        return _rate_deletion(get_operation_name(record), declaration)
+    if record.get("eventSource") == CLOUD_CONTROL:
+        return Effect.UNREADABLE
     return _find_property_effect(record, declaration, path, query)
+
+
+def may_write(event_name: str, resource_type: str, path: Path) -> bool:
+    """Return whether an operation can have changed a property, if its request is unknown."""
+    operation = get_operation_name({"eventName": event_name})
+    declaration = get_declaration_or_empty(resource_type)
+    if not path:
+        return _rate_deletion(operation, declaration) is not Effect.UNRELATED
+    written_properties = find_written_properties(declaration, operation)
+    return not written_properties or path[0] in written_properties
+
+
+def _rate_deletion(operation: str, declaration: ResourceType) -> Effect:
+    """Rate a write to a deleted resource. `DeleteRole` deletes a role, but `DeleteRolePolicy` does not."""
+    removal = _REMOVAL.fullmatch(operation)
+    if removal and removal["noun"] and declaration.name.endswith(removal["noun"]):
+        return Effect.HIDDEN_VALUE
+    # A DNS record is deleted by changing its zone, and a queue's policy by writing an empty one.
+    if find_written_properties(declaration, operation):
+        may_delete = declaration.name.endswith(("::RecordSet", "Policy"))
+    else:
+        may_delete = bool(removal)
+    if may_delete:
+        return Effect.POSSIBLE
+    return Effect.UNRELATED
 
 
 def _find_property_effect(
     record: Record, declaration: ResourceType, path: Path, query: AuthorQuery
 ) -> Effect:
     """Return the effect of a readable request that is known to be for the resource."""
+    request = record["requestParameters"]
     written = find_written_value(record, declaration, path)
-    if written is not ABSENT:
-        return compare_written_value(written, query)
-    effect = _rate_operation(record, declaration, path)
-    if effect is Effect.HIDDEN_VALUE and _lacks_element(record["requestParameters"], path, query):
-        return Effect.POSSIBLE
-    return effect
+    if written is ABSENT:
+        effect = _rate_operation(record, declaration, path)
+        if effect is not Effect.HIDDEN_VALUE:
+            return effect
+    elif written is not UNKNOWN and written is not OTHER_KEYS and not query.is_policy:
+        return _compare_written_value(written, query)
 
-
-def _lacks_element(request: Mapping[str, Any], path: Path, query: AuthorQuery) -> bool:
-    """Return whether the value is a text in a list, such as a policy's ARN, that the request lacks."""
-    is_element = query.is_scalar and digest_live_value(str(path[-1])) in query.digests
-    return is_element and digest_scalars(request).isdisjoint(query.digests)
-
-
-def compare_written_value(written: Any, query: AuthorQuery) -> Effect:
-    """Compare a written value with the queried one. A masked, removed or large one has no digests."""
-    if written is UNKNOWN or written in _HIDDEN_TEXTS or not query.digests:
+    # The request writes the property, but not in a form from which the value can be selected.
+    if _hides_property(request, path):
         return Effect.HIDDEN_VALUE
-    if written is OTHER_KEYS:
+    if query.key_parts:
+        return _rate_element(record, declaration, path, query)
+    if _has_other_policy(request, query):
+        return Effect.OTHER_VALUE
+    if written is OTHER_KEYS and query.digests:
         return Effect.POSSIBLE
+    return Effect.HIDDEN_VALUE
+
+
+def _hides_property(request: Mapping[str, Any], path: Path) -> bool:
+    """Return whether CloudTrail masked a part of a request, or emptied it, like a function's variables."""
+    fields = {key.lower(): value for key, value in request.items()}
+    return fields.get(str(path[0]).lower()) == {} or any(
+        text in _HIDDEN_TEXTS for text in iter_strings(request)
+    )
+
+
+def _compare_written_value(written: Any, query: AuthorQuery) -> Effect:
+    """Compare a written value with the queried one. A masked, removed or large one has no digests."""
+    if written in _HIDDEN_TEXTS:
+        return Effect.HIDDEN_VALUE
     digests = digest_scalars(written)
     if query.is_scalar and is_scalar(written):
         if digests.issubset(query.digests):
             return Effect.SAME_VALUE
         return Effect.OTHER_VALUE
+
     # A request and a template shape lists and maps differently, so their scalars can only disprove.
+    terms = digest_terms(written)
+    lacks_addition = terms and query.added and terms.isdisjoint(query.added)
+    if lacks_addition or _lacks_removal(terms, query):
+        return Effect.OTHER_VALUE
     if digests.issubset(query.digests) or digests.issuperset(query.digests):
         return Effect.HIDDEN_VALUE
     return Effect.OTHER_VALUE
+
+
+def _lacks_removal(terms: set[str], query: AuthorQuery) -> bool:
+    return bool(query.removed) and terms.issuperset(query.removed)
+
+
+def _has_other_policy(request: Any, query: AuthorQuery) -> bool:
+    """Return whether a request shows a policy without the edit. A policy is always written as a whole."""
+    terms = digest_policy_terms(request)
+    if not (query.is_policy and terms):
+        return False
+    return not terms.issuperset(query.added) or _lacks_removal(terms, query)
+
+
+def _rate_element(record: Record, declaration: ResourceType, path: Path, query: AuthorQuery) -> Effect:
+    """Rate a write to the tags, list or child collection that the queried element is in."""
+    operation = get_operation_name(record)
+    request = record["requestParameters"]
+    # The response to a new child has its generated id. Other responses repeat what others wrote.
+    adds_child = _adds_child(operation, declaration, path)
+    content = [request, record.get("responseElements")] if adds_child else request
+    if not digest_names(content).issuperset(query.key_parts):
+        # To replace or clear a whole list removes an element without naming it.
+        if query.is_removed and not _ELEMENT_OPERATION.fullmatch(operation):
+            return Effect.POSSIBLE
+        return Effect.UNRELATED
+
+    is_removal = bool(_REMOVAL.fullmatch(operation))
+    if is_removal != query.is_removed or _has_other_policy(request, query):
+        return Effect.OTHER_VALUE
+    if is_removal or adds_child:
+        return Effect.SAME_VALUE
+    if not query.is_scalar:
+        return Effect.HIDDEN_VALUE
+    if digest_scalars(request).isdisjoint(query.digests):
+        return Effect.OTHER_VALUE
+    return Effect.SAME_VALUE
+
+
+def _adds_child(operation: str, declaration: ResourceType, path: Path) -> bool:
+    parent = find_parent_type(declaration.name)
+    if parent is None:
+        return False
+    return any(item.name == path[0] and item.created_by == operation for item in parent.children)
 
 
 def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Effect:
@@ -121,16 +227,25 @@ def _rate_operation(record: Record, declaration: ResourceType, path: Path) -> Ef
     if path[0] not in written_properties:
         return Effect.UNRELATED
 
+    request = record["requestParameters"]
+    # `SetQueueAttributes` sets attributes and the policy, whose property or child has another name.
+    has_policy = bool(digest_policy_terms(request))
+    if has_policy and _POLICY_PROPERTY.fullmatch(str(path[0])):
+        return Effect.HIDDEN_VALUE
     is_patch = any(
         isinstance(write, Write)
         and write.operation == operation
         and write.body in (RequestBody.DRIFTED_PROPERTIES, RequestBody.ONE_PROPERTY_PER_REQUEST)
         for write in declaration.writes
     )
-    fields = {key.lower() for key, _ in iter_fields(record["requestParameters"])}
+    fields = {key.lower() for key, _ in iter_fields(request)}
+    # `SetTopicAttributes` has the name of its one property as a value.
+    attribute = get_field(request, "attributeName")
+    if attribute != path[0]:
+        fields.add(attribute.lower())
     # A request with only a deploy input, such as the restart of an ECS service, changes no property.
     known_fields = (*written_properties, *declaration.deploy_inputs)
-    sets_other_field = any(name.lower() in fields for name in known_fields)
+    sets_other_field = has_policy or any(name.lower() in fields for name in known_fields)
     if is_patch and sets_other_field:
         return Effect.UNRELATED
     return Effect.HIDDEN_VALUE

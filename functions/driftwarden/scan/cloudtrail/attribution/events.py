@@ -13,11 +13,9 @@ from typing import Any, Final
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field
 from pydantic.alias_generators import to_camel
 
-from driftwarden.core.finding_status import Certainty, ChangeActor
-from driftwarden.core.model import ResourceState
-from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.roles import parse_role
-from driftwarden.resources.spec.children import parse_resource_name
+from driftwarden.core.property_paths import get_value
+from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, parse_role, shorten_role
+from driftwarden.findings.edits import Writer
 from driftwarden.scan.cloudtrail.attribution.operations import get_field
 from driftwarden.scan.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
 
@@ -25,6 +23,7 @@ _USER_AGENT_TOOLS: Final = (
     ("console.", "console"),
     ("AWS Internal", "console"),
     ("signin.amazonaws.com", "console"),
+    ("Mozilla/", "console"),
     ("cloudformation.amazonaws.com", "CloudFormation"),
     ("aws-cli/", "AWS CLI"),
     ("Terraform", "Terraform"),
@@ -36,6 +35,8 @@ _USER_AGENT_TOOLS: Final = (
     ("aws-sdk-", "an AWS SDK"),
 )
 """Texts in a user agent. The first match wins. A tool also names its SDK, so the SDKs come last."""
+_ACCOUNT_IN_ARN: Final = re.compile(r"arn:[\w-]+:(?:iam|sts)::(\d{12}):")
+_EMAIL_ADDRESS: Final = re.compile(r"[^@]+@[^@]+\.[A-Za-z]{2,}")
 _IDENTITY_LABELS: Final = {
     "Root": ("the account's root user", ""),
     "AWSService": ("AWS service", "invokedBy"),
@@ -49,7 +50,12 @@ class WriteEvent:
     """The reportable fields of a CloudTrail write event.
 
     Attributes:
-        person: The most specific identity in it.
+        identity: The one key of who made the request: a role or user with its account. A person's session
+            also has its name. For example, `111122223333:role/Release`, `111122223333:role/Admin/alice`,
+            `111122223333:user/bob`, `111122223333:root` or `service/fms.amazonaws.com`. Empty in a scan
+            request that 0.6.0 queued.
+        account: The caller's account, if known.
+        person: The most specific name in the record.
         role: The name of the caller's role, for display.
         tool: The client, such as "console" or "AWS CLI".
         tool_role: The role as `ACCOUNT/NAME` if the caller is automation, otherwise "". Only such a role
@@ -67,17 +73,30 @@ class WriteEvent:
     role: str
     tool: str
     tool_role: str = ""
+    identity: str = ""
+    account: str = ""
 
-    def to_actor(self, certainty: Certainty, redact: Callable[[str], str]) -> ChangeActor:
-        """Return the stored form. CloudTrail fields are untrusted and may contain secrets."""
+    def to_writer(self, account: str, redact: Callable[[str], str]) -> Writer:
+        """Return the stored form for a stack of `account`. The fields are untrusted, and can have secrets."""
+        person = self.person
+        role = self.role
+        if self.account not in ("", account):
+            if role:
+                role = f"{self.account}/{role}"
+            elif self.account not in person:
+                person += f" (account {self.account})"
+        if self.tool_role:
+            role = shorten_role(self.tool_role, account)
         url = f"https://console.aws.amazon.com/cloudtrailv2/home?region={self.region}#/events/{self.event_id}"
-        return ChangeActor(
-            person=redact(self.person),
-            role=redact(self.role),
+        return Writer(
+            key=redact(self.identity or self.person),
+            person=redact(person),
+            role=redact(role),
+            # A mask could stand for several roles.
+            is_tool=bool(self.tool_role) and redact(role) == role,
             tool=self.tool,
             event=redact(self.name),
             time=redact(self.time),
-            certainty=certainty,
             url=redact(url),
         )
 
@@ -113,25 +132,21 @@ def is_service_write(record: Mapping[str, Any], resource_type: str) -> bool:
     return not list_written_sources(record).isdisjoint((get_event_source(resource_type), CLOUD_CONTROL))
 
 
-def names_resource(record: Mapping[str, Any], resource: ResourceState) -> bool:
-    """Return whether a record is a call to a resource's service that has the resource's own name or id."""
-    names = get_resource_names(resource.physical_id)
-    is_own_service = is_service_write(record, resource.resource_type)
-    return is_own_service and not _list_referenced_names(record).isdisjoint(names)
-
-
 def parse_write_event(record: Mapping[str, Any]) -> WriteEvent:
     """Extract the reportable fields from a CloudTrail record."""
+    identity = record.get("userIdentity")
     return WriteEvent(
         event_id=get_field(record, "eventID"),
         time=get_field(record, "eventTime"),
         name=get_field(record, "eventName"),
         source=get_field(record, "eventSource"),
         region=get_field(record, "awsRegion"),
-        person=_describe_principal(record.get("userIdentity")),
-        role=get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "userName"),
+        person=_describe_principal(identity),
+        role=_get_role_name(identity),
         tool=_detect_tool(record),
         tool_role=_find_tool_role(record),
+        identity=_identify_caller(record),
+        account=_get_account(identity),
     )
 
 
@@ -144,13 +159,6 @@ def get_resource_references(record: Mapping[str, Any]) -> list[Any]:
     return references
 
 
-def _list_referenced_names(record: Mapping[str, Any]) -> set[str]:
-    references = set(iter_strings(get_resource_references(record)))
-    return references | {
-        parse_resource_name(value) for value in references if value.startswith(("arn:", "/hostedzone/"))
-    }
-
-
 def _describe_principal(identity: Any) -> str:
     """Return the most specific name in a `userIdentity`, preferring a person to a role or account."""
     if source_identity := get_field(identity, "sessionContext", "sourceIdentity"):
@@ -159,7 +167,7 @@ def _describe_principal(identity: Any) -> str:
     arn = get_field(identity, "arn")
     user = get_field(identity, "onBehalfOf", "userId")
     # Sessions of permission sets also have this opaque id, but Identity Center names them after the user.
-    if user and ":assumed-role/AWSReservedSSO_" not in arn:
+    if user and f":assumed-role/{IDENTITY_CENTER_PREFIX}" not in arn:
         return f"Identity Center user {user}"
     if kind == "AssumedRole":
         # Assumed roles have no userName. The ARN ends with the session name (an email address for SSO).
@@ -174,17 +182,71 @@ def _describe_principal(identity: Any) -> str:
     return f"{name} ({provider})"
 
 
+def _identify_caller(record: Mapping[str, Any]) -> str:
+    """Return `WriteEvent.identity`. Only AWS sets the fields that it is built from, except a session name."""
+    identity = record.get("userIdentity")
+    account = _get_account(identity)
+    if role := _get_role_name(identity):
+        key = f"{account}:role/{role}"
+        if _is_person(record):
+            key += "/" + get_field(identity, "arn").rpartition("/")[2]
+        return key
+    kind = get_field(identity, "type")
+    if kind == "AWSService":
+        return f"service/{get_field(identity, 'invokedBy')}"
+    if kind == "Root":
+        return f"{account}:root"
+    # The issuer of a federated session is an IAM user. Another account's caller can have only an id.
+    name = (
+        get_field(identity, "sessionContext", "sessionIssuer", "userName")
+        or get_field(identity, "userName")
+        or get_field(identity, "onBehalfOf", "userId")
+        or get_field(identity, "arn").rpartition("/")[2]
+        or get_field(identity, "principalId").partition(":")[0]
+    )
+    return f"{account}:user/{name}"
+
+
+def _get_account(identity: Any) -> str:
+    for path in (("sessionContext", "sessionIssuer", "arn"), ("arn",)):
+        if match := _ACCOUNT_IN_ARN.match(get_field(identity, *path)):
+            return match[1]
+    return get_field(identity, "accountId")
+
+
+def _get_role_name(identity: Any) -> str:
+    """Return the name of an assumed role, without its path, or ""."""
+    if get_field(identity, "type") != "AssumedRole":
+        return ""
+    if issuer := get_field(identity, "sessionContext", "sessionIssuer", "arn"):
+        return issuer.rpartition("/")[2]
+    # The ARN of a session ends with `assumed-role/ROLE/SESSION`.
+    return get_field(identity, "arn").partition("/")[2].partition("/")[0]
+
+
+def _is_person(record: Mapping[str, Any]) -> bool:
+    """Return whether a session is a person's. A caller can fake some of these signs, but only loses trust."""
+    identity = record.get("userIdentity")
+    has_mfa = get_value(identity, ("sessionContext", "attributes", "mfaAuthenticated"))
+    session = get_field(identity, "arn").rpartition("/")[2]
+    return (
+        _detect_tool(record) == "console"
+        or str(has_mfa).lower() == "true"
+        or bool(get_field(identity, "onBehalfOf", "userId"))
+        or _get_role_name(identity).startswith(IDENTITY_CENTER_PREFIX)
+        or bool(_EMAIL_ADDRESS.fullmatch(session))
+    )
+
+
 def _find_tool_role(record: Mapping[str, Any]) -> str:
     """Return the role of an automated caller, or "" for a person or a caller without a role.
 
     The role is taken from the session's issuer, which only AWS sets. A caller can choose its session name.
     """
-    identity = record.get("userIdentity")
-    is_person = _detect_tool(record) == "console" or get_field(identity, "onBehalfOf", "userId")
-    if is_person or get_field(identity, "type") != "AssumedRole":
+    if _is_person(record):
         return ""
     try:
-        return parse_role(get_field(identity, "sessionContext", "sessionIssuer", "arn"))
+        return parse_role(get_field(record, "userIdentity", "sessionContext", "sessionIssuer", "arn"))
     except ValueError:
         return ""
 

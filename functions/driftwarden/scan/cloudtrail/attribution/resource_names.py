@@ -1,52 +1,59 @@
-"""Decides by names whether a CloudTrail record is about a resource.
+"""Decides by names whether a CloudTrail record is a write to a resource.
 
 A request can use a name, an ARN or a URL, so ids are split into lowercase names before they are compared.
 A composite physical id joins its parts with `|`.
+
+A request also names resources that it does not change. For example, a new rule of one security group can
+name another group as its source. So if a request has a field that identifies its target, that field decides.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Any, Final
+from urllib.parse import unquote
 
-from driftwarden.core.model import ResourceState
-from driftwarden.core.property_paths import iter_strings
-from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.cloudtrail.attribution.events import get_resource_references
+from driftwarden.core.model import Path, ResourceState
+from driftwarden.core.property_paths import iter_leaves, iter_strings
+from driftwarden.resources.spec.identity import classify_id
+from driftwarden.resources.spec.writes import CustomWrite
+from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
 from driftwarden.scan.cloudtrail.attribution.operations import get_field
+from driftwarden.scan.cloudtrail.attribution.written_values import get_declaration_or_empty
 from driftwarden.scan.cloudtrail.event_history import Record
 
+DEFAULT_PARENT: Final = "default"
+"""A request can omit the cluster or event bus of this name."""
 _NAME_SEPARATOR: Final = re.compile(r"[:/|]")
+_FREE_TEXT_FIELD: Final = re.compile(r"tag(s|set|list|keys|ging)|description|comment")
+_TYPED_FIELD: Final = re.compile(r"(?!resource)(?P<type>\w+?)(name|identifier|arn)s?")
+"""A field that says which type of resource it names, such as `userName`."""
+_ACCOUNT: Final = re.compile(r"(?:arn:[^:]*:[^:]*:[^:]*:|https://sqs\.[^/]*/)(\d{12})[:/]")
 
 
-def mentions_resource(record: Record, resource: ResourceState) -> bool:
-    """Return whether a record has the resource's name in any spelling, and those of its parents.
+def targets_resource(record: Record, resource: ResourceState) -> bool:
+    """Return whether a record is a call to the resource's service for this resource.
 
     For example, the ECS service `prod/web` is neither `test/web` nor `prod/api`.
     """
-    references = iter_strings([get_resource_references(record), record.get("responseElements")])
-    words = {word for text in references for word in _NAME_SEPARATOR.split(text.lower())}
-    # A request can omit the default cluster or event bus.
-    words |= {"default", ""}
-    return all(words.issuperset(_split_name(part)) for part in resource.physical_id.lower().split("|"))
+    if not is_service_write(record, resource.resource_type):
+        return False
+    request = record.get("requestParameters")
+    if isinstance(request, Mapping) and _has_other_target(request, resource):
+        return False
+    words = {word for text in _iter_names(record, resource) for word in _NAME_SEPARATOR.split(text)}
+    words |= {DEFAULT_PARENT, ""}
+    return any(words.issuperset(split_names(identifier)) for identifier in _list_identifiers(resource))
 
 
-def targets_other_resource(
-    request: Mapping[str, Any], declaration: ResourceType, resource: ResourceState
-) -> bool:
-    """Return whether one of the type's `logged_id_fields` has another name than the resource's id."""
-    names = [name for part in resource.physical_id.lower().split("|") for name in _split_name(part)]
-    # An id can lack the parent's name, as the older ARN of an ECS service does.
-    for field in declaration.logged_id_fields[-len(names) :]:
-        target = get_field(request, field).lower().rpartition("/")[2]
-        if target and set(names).isdisjoint(target.split(":")):
-            return True
-    return False
+def split_names(physical_id: str) -> list[str]:
+    """Return the lowercase names in an id, such as the cluster and the name of a service."""
+    return [name for part in physical_id.lower().split("|") for name in _split_name(part) if name]
 
 
 def _split_name(identifier: str) -> list[str]:
-    """Return the names in an id, ARN or URL, such as the cluster and the name of a service."""
     if identifier.startswith(("http://", "https://")):
         return [identifier.rpartition("/")[2]]
     if not identifier.startswith("arn:"):
@@ -57,3 +64,94 @@ def _split_name(identifier: str) -> list[str]:
     names = _NAME_SEPARATOR.split(resource_part)
     # The first of several is the resource's type.
     return names[1:] or names
+
+
+def _list_identifiers(resource: ResourceState) -> list[str]:
+    """Return the physical id and the resource's own ARN, which can have a generated id instead of a name."""
+    arn_names = ("Arn", resource.resource_type.rpartition("::")[2] + "Arn")
+    identifiers = [resource.physical_id, *(resource.attributes.get(name) for name in arn_names)]
+    return [text for text in identifiers if isinstance(text, str) and split_names(text)]
+
+
+def _iter_names(record: Record, resource: ResourceState) -> Iterator[str]:
+    """Yield the lowercase texts of a record that can be a name of the resource."""
+    own_accounts = {*_ACCOUNT.findall(resource.physical_id), get_field(record, "recipientAccountId")} - {""}
+    for path, value in iter_leaves([get_resource_references(record), record.get("responseElements")]):
+        text = unquote(str(value)).lower()
+        account = _ACCOUNT.match(text)
+        is_foreign = account and own_accounts and account[1] not in own_accounts
+        if not is_foreign and not _is_other_field(path, resource):
+            yield text
+            # The ARN of a secret has a suffix after the name.
+            yield from _split_name(text)
+
+
+def _is_other_field(path: Path, resource: ResourceState) -> bool:
+    """Return whether a field has free text, or names a resource of another type, as `userName` for a role."""
+    fields = [step.lower() for step in path if isinstance(step, str)]
+    if any(map(_FREE_TEXT_FIELD.fullmatch, fields)):
+        return True
+    id_fields = _list_id_fields(resource.resource_type)
+    # Only a plain name can also be that of another type's resource.
+    if not (fields and id_fields) or classify_id(resource.physical_id) != "name":
+        return False
+    typed = _TYPED_FIELD.fullmatch(fields[-1])
+    own_types = (resource.resource_type.lower(), *id_fields)
+    return typed is not None and not any(typed["type"] in name for name in own_types)
+
+
+def _has_other_target(request: Mapping[str, Any], resource: ResourceState) -> bool:
+    """Return whether a field that identifies the request's target names another resource or parent."""
+    id_fields = _list_id_fields(resource.resource_type)
+    for field, value in request.items():
+        targets = [text for text in iter_strings(value) if text]
+        if field.lower() in id_fields and targets and not any(_is_id(text, resource) for text in targets):
+            return True
+
+    names = split_names(resource.physical_id)
+    logged_fields = get_declaration_or_empty(resource.resource_type).logged_id_fields
+    for position, field in enumerate(reversed(logged_fields)):
+        own_names = names
+        if position >= len(names):
+            # An id can lack the parent's name, as the older ARN of an ECS service does.
+            own_names = _list_declared_names(resource, field)
+        target = get_field(request, field).lower().rpartition("/")[2]
+        if target and own_names and set(own_names).isdisjoint(target.split(":")):
+            return True
+    return False
+
+
+def _list_declared_names(resource: ResourceState, field: str) -> list[str]:
+    """Return the names of the parent that the template gives for a request's field, if they are known."""
+    parent = resource.properties.get(field[0].upper() + field[1:], DEFAULT_PARENT)
+    if not isinstance(parent, str):
+        return []
+    return split_names(parent)
+
+
+def _is_id(text: str, resource: ResourceState) -> bool:
+    """Return whether the text of an identifying field is a spelling of the resource's id."""
+    text = unquote(text).removeprefix("/hostedzone/")
+    names = split_names(text)
+    if ":" not in text + resource.physical_id:
+        return names == split_names(resource.physical_id)
+    # An ARN can add a path or a version to the name.
+    return any(split_names(identifier)[-1] in names for identifier in _list_identifiers(resource))
+
+
+@cache
+def _list_id_fields(resource_type: str) -> frozenset[str]:
+    """Return the lowercase request fields in which the type's own reads and writes send the physical id."""
+    declaration = get_declaration_or_empty(resource_type)
+    requests = [
+        *declaration.calls,
+        *(item for item in declaration.writes if not isinstance(item, CustomWrite)),
+    ]
+    fields = set()
+    for request in requests:
+        if isinstance(request.params, Mapping):
+            for name, template in request.params.items():
+                if template in ("{id}", ["{id}"]):
+                    # A read can take a list, as in `GroupIds`, where a write takes a `GroupId`.
+                    fields |= {name.lower(), name.lower().removesuffix("s")}
+    return frozenset(fields)

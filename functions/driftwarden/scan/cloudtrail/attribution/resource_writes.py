@@ -12,8 +12,8 @@ from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, EventHistory, R
 
 _READ_LAG: Final = timedelta(minutes=2)
 """A scan can miss a write that is this recent. SQS documents up to 60 seconds (SetQueueAttributes)."""
-_FIRST_SCAN_PAGES: Final = 15
-"""A first scan searches back to the last deployment, which can be months ago. It gives up early."""
+LONG_SEARCH_PAGES: Final = 15
+"""A search that can go back for months, such as that of a first scan, gives up early."""
 
 
 def list_resource_writes(
@@ -32,7 +32,7 @@ def list_resource_writes(
     resource = state.records[logical_id]
     max_pages = MAX_PAGES
     if not since:
-        max_pages = _FIRST_SCAN_PAGES
+        max_pages = LONG_SEARCH_PAGES
     return events.list_writes(
         resource.resource_type,
         state.ref.region,

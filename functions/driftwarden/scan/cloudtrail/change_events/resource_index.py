@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator
 from typing import Final, Literal
 
 from pydantic import Field
@@ -27,13 +27,14 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.scan.cloudtrail.attribution.events import get_resource_names
+from driftwarden.scan.cloudtrail.attribution.resource_names import DEFAULT_PARENT, split_names
 from driftwarden.scan.cloudtrail.event_sources import get_event_region, get_event_source
 
 _HASH_LENGTH: Final = 16
 _MAX_NAME_LENGTH: Final = 2048
 """Maximum length of an ARN. Longer strings cannot be identifiers."""
 _SEPARATORS: Final = re.compile(r"[:/]")
-_UNIQUE_ID_FORMS: Final = ("arn", "url", "hex")
+UNIQUE_ID_FORMS: Final = ("arn", "url", "hex")
 
 HashedName = frozenset[str]
 """Hashes that must all occur in an event for it to match."""
@@ -122,21 +123,27 @@ def build_resource_index(state: StackState, *, account: str, scanner: str) -> Re
     """
     records = [record for record in state.records.values() if _is_scannable(record)]
     own_names = {record.logical_id: frozenset(_hash_own_names(record)) for record in records}
-    by_identifier = _index_by_identifier(records)
+    parents = find_parents(records)
 
     resources = []
     for record in records:
         own = own_names[record.logical_id]
         shared = set(_hash_unique_parts(record))
-        for parent_id in _iter_parent_ids(record, by_identifier):
-            shared |= own_names[parent_id]
+        for parent in parents[record.logical_id]:
+            shared |= own_names[parent.logical_id]
+        shared -= own
+        # The last name in an ARN can also be that of a resource with another parent, as in `test/web`.
+        names = [name for name in split_names(record.physical_id) if name != DEFAULT_PARENT]
+        if classify_id(record.physical_id) == "arn" and len(names) > 1:
+            own |= {_hash_name(*names)}
+            shared.add(_hash_name(names[-1]))
         resources.append(
             IndexedResource(
                 logical_id=record.logical_id,
                 source=get_event_source(record.resource_type),
                 region=get_event_region(record.resource_type, state.ref.region),
                 names=sorted(map(sorted, own | shared)),
-                parent_names=sorted(map(sorted, shared - own)),
+                parent_names=sorted(map(sorted, shared)),
             )
         )
     return ResourceIndex(
@@ -184,7 +191,7 @@ def _hash_unique_parts(record: ResourceState) -> Iterator[HashedName]:
     A request can omit the other parts, or have them as numbers, as with a rule's ports.
     """
     for part in re.split(r"[|,]", record.physical_id):
-        if classify_id(part) in _UNIQUE_ID_FORMS:
+        if classify_id(part) in UNIQUE_ID_FORMS:
             yield from map(_hash_name, get_resource_names(part))
 
 
@@ -195,24 +202,23 @@ def _iter_identifiers(record: ResourceState) -> Iterator[str]:
             yield value
 
 
-def _index_by_identifier(records: list[ResourceState]) -> Mapping[tuple[str, str], str]:
-    """Map each `(event source, identifier)` to a logical id."""
-    return {
-        (get_event_source(record.resource_type), text): record.logical_id
-        for record in records
-        for text in _iter_identifiers(record)
-    }
-
-
-def _iter_parent_ids(record: ResourceState, by_identifier: Mapping[tuple[str, str], str]) -> Iterator[str]:
-    """Yield the logical ids of parent resources. For example, a write to a queue can change its policy.
+def find_parents(records: Collection[ResourceState]) -> dict[str, list[ResourceState]]:
+    """Return the parents of each resource, by logical id. For example, a queue is its policy's parent.
 
     A parent is a resource of the same service that the properties refer to. A composite id already includes
     its parent.
     """
-    if "|" in record.physical_id:
-        return
-    source = get_event_source(record.resource_type)
-    for text in iter_strings(record.properties):
-        if parent_id := by_identifier.get((source, text)):
-            yield parent_id
+    by_identifier = {
+        (get_event_source(record.resource_type), text): record
+        for record in records
+        for text in _iter_identifiers(record)
+    }
+    parents: dict[str, list[ResourceState]] = {record.logical_id: [] for record in records}
+    for record in records:
+        if "|" in record.physical_id:
+            continue
+        source = get_event_source(record.resource_type)
+        for text in iter_strings(record.properties):
+            if parent := by_identifier.get((source, text)):
+                parents[record.logical_id].append(parent)
+    return parents

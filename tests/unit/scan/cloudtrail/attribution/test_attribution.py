@@ -13,6 +13,7 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 from botocore.session import get_session
 
 from driftwarden.core.redacted import NO_PATH
+from driftwarden.findings.edits import Author
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from driftwarden.scan.cloudtrail.event_history import MAX_PAGES, REQUEST_INTERVAL_SECONDS
@@ -49,7 +50,7 @@ def _skip_delays(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def attribute(*records: dict[str, Any], **options: Any) -> Any:
-    return FakeCloudTrail(*records).look_up(**options)[0]
+    return FakeCloudTrail(*records).look_up(**options).who
 
 
 def make_write(user: str, time: str = "11:00", name: str = "SetQueueAttributes", **request: Any) -> Any:
@@ -67,13 +68,15 @@ class TestCertainty:
         ("attributes", "certainty"),
         [
             ({"VisibilityTimeout": "120"}, "exact"),
-            ({"VisibilityTimeout": "90"}, "operation"),
-            ({"DelaySeconds": "5"}, "resource only"),
+            ({"VisibilityTimeout": "***"}, "operation"),
+            ({"VisibilityTimeout": "90"}, None),
+            ({"DelaySeconds": "5"}, None),
         ],
     )
-    def test_depends_on_request_parameters(self, attributes: dict[str, str], certainty: str) -> None:
+    def test_depends_on_request_parameters(self, attributes: dict[str, str], certainty: str | None) -> None:
         parameters = {"queueUrl": URL, "attributes": attributes}
-        assert attribute(make_event(requestParameters=parameters)).certainty == certainty
+        who = attribute(make_event(requestParameters=parameters))
+        assert (who and who.certainty) == certainty
 
     def test_prefers_most_certain_then_newest_event(self) -> None:
         late = make_event(
@@ -88,9 +91,13 @@ class TestCertainty:
     @pytest.mark.parametrize(("service", "certainty"), [("sqs", "resource only"), ("iam", "exact")])
     def test_omitted_request_to_the_service_casts_doubt(self, service: str, certainty: str) -> None:
         padded = make_event(
-            eventID="padded", eventSource=f"{service}.amazonaws.com", requestParameters={"omitted": True}
+            eventID="padded",
+            userIdentity={"userName": "mal"},
+            eventSource=f"{service}.amazonaws.com",
+            requestParameters={"omitted": True},
         )
-        assert attribute(make_event(), padded).certainty == certainty
+        who = attribute(make_event(), padded)
+        assert (who.certainty, who.others) == (certainty, ())
 
     def test_delete_event_explains_deletion(self) -> None:
         deletion = make_event(eventName="DeleteQueue", requestParameters={"queueUrl": URL})
@@ -154,6 +161,7 @@ def test_person_is_most_specific_identity(identity: Any, person: str) -> None:
         ({"userAgent": "APN/1.0 HashiCorp/1.0 Terraform/1.9"}, "Terraform"),
         ({"userAgent": "cloudformation.amazonaws.com"}, "CloudFormation"),
         ({"userAgent": ""}, "unknown"),
+        ({"userAgent": "curl/8"}, "another tool"),
     ],
 )
 def test_tool_is_derived_from_user_agent(more: dict[str, str], tool: str) -> None:
@@ -161,8 +169,12 @@ def test_tool_is_derived_from_user_agent(more: dict[str, str], tool: str) -> Non
 
 
 def test_request_parameters_are_not_retained() -> None:
-    secret = make_event(requestParameters={"queueUrl": URL, "attributes": {"Policy": "hunter2-hunter2"}})
-    assert "hunter2" not in repr(attribute(secret))
+    attributes = {"Policy": "hunter2-hunter2", "VisibilityTimeout": "120"}
+    author = FakeCloudTrail(
+        make_event(requestParameters={"queueUrl": URL, "attributes": attributes})
+    ).look_up()
+    assert author.who
+    assert "hunter2" not in repr(author)
 
 
 def test_sources_and_regions_by_type() -> None:
@@ -178,12 +190,12 @@ class TestSeveralWriters:
         [
             ([make_write("ana"), make_write("mal", "11:05")], "possibly mal or ana"),
             ([make_write("ana", visibilityTimeout=120), make_write("mal", "11:05", "TagQueue")], "ana"),
-            ([make_write("ana", visibilityTimeout=90), make_write("mal", delaySeconds=1)], "probably ana"),
+            ([make_write("ana"), make_write("mal", delaySeconds=1)], "probably ana"),
             (
-                [make_write("ana", visibilityTimeout=90), make_write("mal", name="Reset")],
+                [make_write("ana"), make_write("mal", name="Reset")],
                 "possibly ana or mal",
             ),
-            ([make_write("ana"), make_write("mal", "12:01", visibilityTimeout=120)], "possibly ana"),
+            ([make_write("ana"), make_write("mal", "12:01", visibilityTimeout=120)], "probably ana"),
         ],
         ids=["unrated", "exact", "other property", "other operation", "after the scan"],
     )
@@ -192,7 +204,7 @@ class TestSeveralWriters:
 
     def test_cdkd_deployment_is_no_author_but_an_earlier_edit_is(self) -> None:
         deployment, since = make_write("ci", "09:59", visibilityTimeout=30), "2026-03-01T09:00:00Z"
-        assert attribute(deployment, since=since) is None
+        assert FakeCloudTrail(deployment).look_up(since=since).identities == ()
         assert (
             attribute(deployment, make_write("mal", "09:30", visibilityTimeout=120), since=since).summary
             == "mal"
@@ -201,17 +213,34 @@ class TestSeveralWriters:
     def test_nested_name_of_another_property_is_not_exact(self) -> None:
         fields: Any = {"path": ("Versioning", "Status"), "live": "Enabled"}
         finding = replace(TIMEOUT, **fields)
-        assert (
-            attribute(make_write("ana", rule={"Status": "Enabled"}), finding=finding).summary
-            == "possibly ana"
-        )
+        write = make_write("ana", name="Reset", rule={"Status": "Enabled"})
+        assert attribute(write, finding=finding).summary == "possibly ana"
 
-    def test_trigger_is_listed_until_history_rules_it_out(self) -> None:
-        edit, tagging = make_write("ana", visibilityTimeout=120), make_write("mal", "11:05", "TagQueue")
-        assert FakeCloudTrail(edit).look_up(tagging)[0].summary == "possibly ana or mal"
-        first, _ = FakeCloudTrail().look_up(tagging)
-        assert attribute(edit, previous=first).summary == "possibly ana or mal"
-        assert attribute(edit, tagging, previous=first).summary == "ana"
+    def test_change_event_names_its_caller_until_the_record_rules_it_out(self) -> None:
+        edit, other = make_write("ana"), make_write("mal", "11:05", delaySeconds=1)
+        first = FakeCloudTrail().look_up(other)
+        assert first.who
+        assert first.who.summary == "possibly mal"
+        for records, summary in (([edit], "possibly ana or mal"), ([edit, other], "probably ana")):
+            finder = FakeCloudTrail(*records).create_finder()
+            who = finder.refresh("Orders", TIMEOUT.path, first, NOW).who
+            assert who
+            assert who.summary == summary
+
+    @pytest.mark.parametrize(
+        ("event", "is_named"),
+        [
+            (make_write("mal"), True),
+            (make_write("mal", name="Reset"), True),
+            (make_write("mal", name="TagQueue"), False),
+            (make_write("mal", "09:59"), False),
+            (make_write("mal", "12:01"), False),
+        ],
+        ids=["property", "unknown operation", "other property", "before the deploy", "after the scan"],
+    )
+    @pytest.mark.parametrize("pages", [[], [DENIED]], ids=["late", "denied"])
+    def test_change_event_names_only_a_possible_writer(self, event: Any, is_named: bool, pages: Any) -> None:
+        assert bool(FakeCloudTrail(ReadOnly=pages).look_up(event).who) is is_named
 
     def test_caller_of_cloud_control_is_an_author(self) -> None:
         request = {"typeName": QUEUE, "identifier": URL}
@@ -226,27 +255,29 @@ class TestLookup:
     def test_reads_past_a_match_to_find_other_writers(self) -> None:
         pages = [[make_write("mal", visibilityTimeout=120)], [make_write("ana", visibilityTimeout=120)]]
         trail = FakeCloudTrail(ReadOnly=pages)
-        assert trail.look_up()[0].others == ("ana",)
+        assert [writer.person for writer in trail.look_up().writers] == ["mal", "ana"]
 
     def test_author_is_certain_after_10_000_other_records(self) -> None:
         trail = FakeCloudTrail(ReadOnly=[*[[TRAFFIC]] * (MAX_PAGES - 1), [make_event()]])
-        assert trail.look_up(since=SINCE)[0].certainty == "exact"
+        assert trail.look_up(since=SINCE).writers[0].certainty == "exact"
 
     @pytest.mark.parametrize(("since", "pages"), [(SINCE, MAX_PAGES), ("", 15)], ids=["later", "first scan"])
     def test_truncated_history_is_doubt(self, since: str, pages: int) -> None:
         trail = FakeCloudTrail(endless="ReadOnly", ResourceName=[[make_event()]])
-        assert trail.look_up(since=since)[0].summary == "possibly ann@shop.example"
+        who = trail.look_up(since=since).who
+        assert who
+        assert who.summary == "possibly ann@shop.example"
         assert len(trail.requests) == pages + len((URL, "orders"))
 
     def test_no_request_starts_after_the_deadline(self) -> None:
         trail = FakeCloudTrail(make_event())
         trail.deadline = -math.inf
-        assert (trail.look_up(), trail.requests) == ((None, ""), [])
+        assert (trail.look_up().who, trail.requests) == (None, [])
 
     def test_findings_read_no_time_twice(self) -> None:
-        attributor = (trail := FakeCloudTrail()).create_attributor()
+        events = (trail := FakeCloudTrail()).open()
         for since in ("2026-03-01T11:02:00Z", SINCE):
-            attributor.find_author(TIMEOUT, since, NOW, str)
+            trail.create_finder(since=since, events=events).find(TIMEOUT)
         assert trail.windows == ["11:00:00-12:00:01", "01:00:00-11:00:00"]
 
     @pytest.mark.parametrize(
@@ -273,7 +304,7 @@ class TestLookup:
             },
         )
         trail.marks = [marks]
-        assert (trail.look_up(since=SINCE)[0].person, trail.windows) == ("ana", windows)
+        assert (trail.look_up(since=SINCE).identities[0].person, trail.windows) == ("ana", windows)
 
     def test_window_of_a_first_scan_is_from_the_last_deploy_to_the_last_second(self) -> None:
         (trail := FakeCloudTrail()).look_up()
@@ -303,39 +334,33 @@ class TestLookup:
         ],
     )
     def test_error_is_returned_with_advice(self, error: Exception, advice: str) -> None:
-        assert advice in FakeCloudTrail(ReadOnly=[error]).look_up()[1]
+        assert advice in FakeCloudTrail(ReadOnly=[error]).look_up().doubt
 
     @pytest.mark.parametrize("text", ["{", "", "[]", "5"])
     def test_malformed_records_are_skipped(self, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
         trail = FakeCloudTrail()
         monkeypatch.setattr(trail, "lookup_events", lambda **_: {"Events": [{"CloudTrailEvent": text}, {}]})
-        assert trail.look_up() == (None, "")
+        assert trail.look_up().identities == ()
 
 
-class TestAttributor:
-    def attribute(self, trail: FakeCloudTrail, *names: str, who: Any = None) -> dict[str, Any]:
-        fields = {
-            "path": "VisibilityTimeout",
-            "attribution": SimpleNamespace(edited_after="", who=who),
-            "timeline": SimpleNamespace(since=NOW),
-        }
-        tracked: Any = [SimpleNamespace(key=name, logical_id=name, **fields) for name in names]
-        return trail.create_attributor(names).attribute(tracked, str)
+class TestSeveralFindings:
+    def look_up(self, trail: FakeCloudTrail, count: int) -> list[Author]:
+        finder = trail.create_finder()
+        return [finder.find(TIMEOUT) for _ in range(count)]
 
-    def test_resources_share_one_request(self) -> None:
+    def test_share_one_request(self) -> None:
         trail = FakeCloudTrail(make_event())
-        authors = self.attribute(trail, "A", "B")
-        assert [author.person for author in authors.values()] == ["ann@shop.example"] * 2
+        assert [author.writers[0].person for author in self.look_up(trail, 2)] == ["ann@shop.example"] * 2
         assert len(trail.requests) == 1
 
-    def test_error_ends_the_search_and_changes_no_author(self) -> None:
+    def test_error_ends_the_search(self) -> None:
         trail = FakeCloudTrail(ReadOnly=[DENIED])
-        assert self.attribute(trail, "A", "B", who=attribute(make_event())) == {}
+        assert all("AccessDenied" in author.doubt for author in self.look_up(trail, 2))
         assert len(trail.requests) == 1
 
-    def test_limits_number_of_requests(self) -> None:
+    def test_number_of_requests_is_limited(self) -> None:
         trail = FakeCloudTrail(endless="ReadOnly")
-        self.attribute(trail, *(f"R{number}" for number in range(40)))
+        self.look_up(trail, 40)
         assert len(trail.requests) == 15 + len((URL, "orders"))
 
 

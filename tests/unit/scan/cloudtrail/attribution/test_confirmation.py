@@ -10,7 +10,6 @@ import pytest
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ResourceState
 from driftwarden.findings.edits import Author, AuthorState
-from driftwarden.findings.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
 from tests.support.scan.cloudtrail_records import (
@@ -22,10 +21,9 @@ from tests.support.scan.cloudtrail_records import (
     build_role_session,
     build_service_update,
 )
-from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, FakeCloudTrail
+from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, SECRET, FakeCloudTrail
 
 SEEN = "2026-03-01T12:00:00Z"
-SECRET = "planted-secret-7f3a"
 ECS = f"arn:aws:ecs:us-east-1:{ACCOUNT}"
 
 
@@ -66,17 +64,14 @@ def sign(record: Record, role: str = "Release", time: str = "11:30") -> Record:
 
 
 def create_finder(value: Value, trail: FakeCloudTrail, now: str = SEEN) -> AuthorFinder:
-    attributor = trail.create_attributor()
+    properties = {"Cluster": "shop"} if value.resource_type == REVISION.resource_type else {}
     resource = ResourceState(
-        logical_id="A", resource_type=value.resource_type, physical_id=value.physical_id, properties={}
+        logical_id="A",
+        resource_type=value.resource_type,
+        physical_id=value.physical_id,
+        properties=properties,
     )
-    return AuthorFinder(
-        state=replace(attributor.state, records={"A": resource}),
-        events=attributor.events,
-        history=FindingHistory(stack="Shop", region="us-east-1", read_at={"": "2026-03-01T11:00:00Z"}),
-        redact=lambda text: text.replace(SECRET, "***"),
-        now=now,
-    )
+    return trail.create_finder(resource, since="2026-03-01T11:00:00Z", now=now)
 
 
 def look_up(value: Value, trail: FakeCloudTrail) -> Author:
@@ -151,7 +146,7 @@ ONE_WRITE = {
     "attachment": (
         POLICY,
         build_record("iam", "AttachRolePolicy", {"roleName": "web", "policyArn": POLICY.live}),
-        LATER,
+        AT_ONCE,
     ),
     "other attachment": (
         POLICY,
@@ -175,7 +170,8 @@ CLOUD_CONTROL = build_record(
     "cloudcontrolapi", "UpdateResource", {"typeName": CODE.resource_type, "identifier": "api"}
 )
 SECOND_WRITER = {
-    "other code before": (CODE, build_code_upload("api", "x"), "11:20", AT_ONCE),
+    "other code before": (CODE, build_code_upload("api", "x"), "11:20", NEVER),
+    "other code that the last scan saw": (CODE, build_code_upload("api", "x"), "10:59", AT_ONCE),
     "other code after": (CODE, build_code_upload("api", "x"), "11:40", NEVER),
     "same code before": (CODE, UPLOAD, "11:20", NEVER),
     "configuration beside code": (CODE, CONFIGURE, "11:40", AT_ONCE),

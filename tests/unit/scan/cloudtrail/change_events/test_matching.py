@@ -143,6 +143,20 @@ def test_match_through_a_parent_has_no_author(index: ResourceIndex) -> None:
     assert has_author == {"Orders": True, "OrdersPolicy": False}
 
 
+@pytest.mark.parametrize(
+    ("own", "parameters", "has_author"),
+    [
+        ("shop", {"cluster": "shop", "service": "web"}, True),
+        ("shop", {"cluster": "staging", "service": "web"}, False),
+        ("default", {"service": "web"}, True),
+    ],
+)
+def test_namesake_under_another_parent_has_no_author(own: str, parameters: Any, has_author: bool) -> None:
+    index = build_index({"Web": ("AWS::ECS::Service", f"arn:aws:ecs:r:{ACCOUNT}:service/{own}/web", {})})
+    ((_, write),) = match_writes(make_record("ecs", parameters), [index], KnownPrincipals())
+    assert bool(write.event) is has_author
+
+
 def test_matches_resources_field(index: ResourceIndex) -> None:
     event = make_record("sns", None, resources=[{"ARN": TOPIC, "accountId": ACCOUNT}])
     assert match_ids(index, event) == {"News"}
@@ -159,6 +173,7 @@ def test_matches_resources_field(index: ResourceIndex) -> None:
         {"requestParameters": {"queueUrl": QUEUE + "2"}},
         {"requestParameters": None},
         {"eventTime": None},
+        {"eventTime": "2026-03-01T10:00:00"},
     ],
     ids=[
         "a read",
@@ -169,6 +184,7 @@ def test_matches_resources_field(index: ResourceIndex) -> None:
         "a longer name",
         "no request",
         "no time",
+        "no time zone",
     ],
 )
 def test_unrelated_event_matches_nothing(index: ResourceIndex, more: dict[str, Any]) -> None:

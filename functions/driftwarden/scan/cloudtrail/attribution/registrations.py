@@ -1,0 +1,72 @@
+"""Finds who created the revision that a value names, such as an ECS task definition.
+
+A request that selects a revision does not show what it contains. Whoever registered it chose that. Deploy
+scripts also copy a family's latest revision, so whoever registered an earlier one may have chosen a part.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from driftwarden.core.model import Path
+from driftwarden.resources.spec.types import ResourceType
+from driftwarden.scan.cloudtrail.attribution.operations import get_field, get_operation_name
+from driftwarden.scan.cloudtrail.attribution.written_values import find_written_value
+from driftwarden.scan.cloudtrail.event_history import Record
+
+_REVISION: Final = re.compile(r"(?:.*/)?(?P<family>[^/:]+):(?P<number>\d{1,10})")
+
+
+class Revision(NamedTuple):
+    """A revision that a request selected.
+
+    Attributes:
+        name: Its ARN, or `FAMILY:NUMBER`.
+        is_implicit: The request named only the family, so its caller did not choose the revision.
+        registered_by: See `LoggedValue`.
+    """
+
+    name: str
+    is_implicit: bool
+    registered_by: tuple[str, str]
+
+    def find_registration(self, records: Iterable[Record]) -> Record | None:
+        """Return the record that created this revision."""
+        own = _parse_revision(self.name)
+        return next((record for record in records if self._read_revision(record) == own), None)
+
+    def list_earlier_registrations(self, records: Iterable[Record]) -> list[Record]:
+        """Return the records that created earlier revisions of the same family."""
+        own_family, own_number = _parse_revision(self.name)
+        earlier = []
+        for record in records:
+            family, number = self._read_revision(record)
+            if family == own_family and number < own_number:
+                earlier.append(record)
+        return earlier
+
+    def _read_revision(self, record: Record) -> tuple[str, int]:
+        operation, field = self.registered_by
+        if get_operation_name(record) != operation:
+            return "", 0
+        return _parse_revision(get_field(record, *field.split(".")))
+
+
+def find_revision(record: Record, declaration: ResourceType, path: Path) -> Revision | None:
+    """Return the revision to which a record sets the property at `path`, if that property names one."""
+    for logged in declaration.logged_values:
+        if logged.registered_by and path == tuple(logged.path.split(".")):
+            name = str(find_written_value(record, declaration, path))
+            requested = get_field(record, *logged.field.split("."))
+            if _REVISION.fullmatch(name):
+                return Revision(name, not _REVISION.fullmatch(requested), logged.registered_by)
+    return None
+
+
+def _parse_revision(name: str) -> tuple[str, int]:
+    """Return the family and the number of a revision, or `("", 0)`."""
+    if match := _REVISION.fullmatch(name):
+        return match["family"], int(match["number"])
+    return "", 0
