@@ -53,7 +53,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
     """Return a difference in the form that is safe to display and store.
 
     At a secret path, the expected value becomes the recorded reference or mask, and the live value becomes
-    `***`. Credentials recognized by name become `*** (#1f3a)`, with equal fingerprints for equal values.
+    `***`. Credentials recognized by name also become `***`, or `*** (#1)` and `*** (#2)` if one changed.
     Known secrets in other strings and in the path become `***`, and so do unknown values.
 
     Args:
@@ -70,6 +70,7 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
     if difference.hides_values:
         expected = _hide(expected)
         live = _hide(live)
+    expected, live = _number_changed_masks(expected, live)
 
     severity = difference.severity or _UNRATED
     return Finding(
@@ -89,6 +90,36 @@ def build_finding(difference: Difference, baseline: ResolvedBaseline, record: Re
         trusted_roles=tuple(map(baseline.redactor.redact_text, difference.trusted_roles)),
         evidence=difference.evidence,
     )
+
+
+def _number_changed_masks(expected: Redacted, live: Redacted) -> tuple[Redacted, Redacted]:
+    """Remove the fingerprints, which differ in every scan and would make a credential look changed.
+
+    Where the two sides have different credentials, consecutive numbers tell those apart.
+    """
+    before = _list_fingerprints(expected)
+    after = _list_fingerprints(live)
+    if not (before or after):
+        return expected, live
+    removed = [item for item in before if item not in after]
+    added = [item for item in after if item not in before]
+    numbered = []
+    if removed and added:
+        numbered = removed + added
+    elif expected != live and strip_fingerprints(expected) == strip_fingerprints(live):
+        numbered = before + after  # For example, two credentials were swapped.
+    labels = {item: f" (#{number})" for number, item in enumerate(dict.fromkeys(numbered), 1)}
+
+    def relabel(leaf: Any) -> Any:
+        if isinstance(leaf, str):
+            return _FINGERPRINT.sub(lambda match: labels.get(match[0], ""), leaf)
+        return leaf
+
+    return mark_redacted(map_leaves(expected, relabel)), mark_redacted(map_leaves(live, relabel))
+
+
+def _list_fingerprints(value: Redacted) -> list[str]:
+    return [item for text in iter_strings(value) for item in _FINGERPRINT.findall(text)]
 
 
 def _get_masking_path(difference: Difference) -> Path:
@@ -189,7 +220,7 @@ def _collect_words(value: Any) -> set[str]:
 
 
 def strip_fingerprints(value: Any) -> Any:
-    """Return a redacted value without the fingerprints of its masks, which differ in every scan."""
+    """Return a redacted value without the fingerprints or numbers of its masks."""
 
     def strip(leaf: Any) -> Any:
         if isinstance(leaf, str):

@@ -151,10 +151,31 @@ def test_two_different_credentials_stay_distinguishable(
 ) -> None:
     record = make_record({"Password": "old"})
     change = mask_change(record, ("Password",), "new")
-    assert change.expected != change.live
-    same = mask_change(record, ("Password",), {"Password": "old"})
-    assert isinstance(same.live, dict)
-    assert same.live["Password"].startswith("*** (#")
+    assert (change.expected, change.live) == ("*** (#1)", "*** (#2)")
+
+
+@pytest.mark.parametrize(
+    ("live", "shown_expected", "shown_live"),
+    [
+        (["one", "two", "three"], ["***", "***"], ["***", "***", "***"]),
+        (["one"], ["***", "***"], ["***"]),
+        (["one", "new"], ["***", "*** (#1)"], ["***", "*** (#2)"]),
+        (["two", "one"], ["*** (#1)", "*** (#2)"], ["*** (#2)", "*** (#1)"]),
+    ],
+    ids=["added", "removed", "changed", "swapped"],
+)
+def test_only_a_changed_credential_is_numbered(
+    make_record: MakeRecord,
+    mask_change: MaskChange,
+    live: list[str],
+    shown_expected: list[str],
+    shown_live: list[str],
+) -> None:
+    def to_users(passwords: list[str]) -> list[dict[str, str]]:
+        return [{"Password": password} for password in passwords]
+
+    change = mask_change(make_record({"Users": to_users(["one", "two"])}), ("Users",), to_users(live))
+    assert (change.expected, change.live) == (to_users(shown_expected), to_users(shown_live))
 
 
 def test_references_and_masks_get_no_fingerprint(make_record: MakeRecord, mask_change: MaskChange) -> None:
