@@ -88,7 +88,7 @@ setup: .venv/.stamp $(EMULATOR_SETUP)
 .venv/.deploy-stamp: infra/requirements.txt pyproject.toml scripts/make_venv.py
 	@test -n '$(PYTHON)' || { echo 'No Python 3.11 or later on PATH: install one, or name it: make PYTHON=/path/to/python3' >&2; exit 1; }
 	@echo 'Installing into .venv (about a minute the first time) ...'
-	@$(PY) -m pip --version >/dev/null 2>&1 || "$(PYTHON)" scripts/make_venv.py .venv
+	@$(PY) -m pip --version >/dev/null 2>&1 || "$(PYTHON)" -m scripts.interruptible scripts.make_venv .venv
 	@$(PY) $(PIP_INSTALL) --require-hashes -r infra/requirements.txt
 	@$(PY) $(PIP_INSTALL) --no-deps --no-build-isolation --editable .
 	@# The tests and scripts import the handlers by their top-level names, as Lambda does.
@@ -109,7 +109,7 @@ setup: .venv/.stamp $(EMULATOR_SETUP)
 
 .tools/.stamp: .venv/.deploy-stamp infra/package.json infra/package-lock.json scripts/install_cdk.py
 	@echo 'Installing the CDK command-line tool into .tools ...'
-	@$(PY) scripts/install_cdk.py .tools
+	@$(PY) -m scripts.interruptible scripts.install_cdk .tools
 	@touch $@
 
 # The emulator runs the functions with this machine's Python. Build its layer now, so that tests need no network.
@@ -181,10 +181,10 @@ bootstrap: .tools/.stamp
 	@$(CDK) bootstrap $(ARGS)
 
 deploy: .tools/.stamp
-	@$(PY) -m infra.manage deploy -c config=$(call absolute,$(CONFIG)) -c target=$(DRIFTWARDEN_TARGET) $(ARGS)
+	@$(PY) -m scripts.interruptible infra.manage deploy -c config=$(call absolute,$(CONFIG)) -c target=$(DRIFTWARDEN_TARGET) $(ARGS)
 
 destroy: .venv/.deploy-stamp
-	@$(PY) -m infra.manage destroy --config "$(CONFIG)" $(ARGS)
+	@$(PY) -m scripts.interruptible infra.manage destroy --config "$(CONFIG)" $(ARGS)
 
 emulator: $(EMULATOR_SETUP)
 	@exec $(PY) -m scripts.demo.sandbox serve
