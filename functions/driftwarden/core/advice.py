@@ -37,6 +37,7 @@ class SourceAdvice:
         options: CLI arguments that select the source.
         expected: What the source's expected values are called.
         left_alone: Why a revert keeps the live values that the template omits.
+        omitted_value: What such a value is called.
         recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
         account_commands: The commands that need a role in the stack's own account.
         replace: What to do about a value that a revert cannot write.
@@ -47,6 +48,7 @@ class SourceAdvice:
     options: tuple[str, ...] = ()
     expected: str
     left_alone: str
+    omitted_value: str
     recreate: str = _REMOVE_AND_ADD
     # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
     recreate_nested: str = _REMOVE_AND_ADD
@@ -60,6 +62,7 @@ SOURCE_ADVICE: Final = {
     SourceKind.CDKD: SourceAdvice(
         expected="state",
         left_alone="this resource has no observed-capture baseline",
+        omitted_value="AWS-authored value",  # cdkd documents this line.
         recreate="In the CDK app, run `cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the "
         "resource's aws:cdk:path), then `cdkd deploy {stack}`",
         account_commands=("drift", "accept", "ignore"),
@@ -72,6 +75,7 @@ SOURCE_ADVICE: Final = {
         options=("--source", SourceKind.CLOUDFORMATION.value),
         expected="expected values",
         left_alone="the template omits some live values",
+        omitted_value="undeclared value",
         account_commands=("drift",),
         replace="change the property in the template and deploy, which may recreate the resource without "
         "its data",

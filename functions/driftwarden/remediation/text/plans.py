@@ -188,8 +188,10 @@ def _render_refusal(ref: StackRef, refusal: RefusedResource) -> Iterator[StyledL
 def _render_left_alone(ref: StackRef, paths: tuple[str, ...]) -> Iterator[StyledLine]:
     """List the undeclared values that stay, because they cannot be told from AWS defaults."""
     if paths:
+        advice = SOURCE_ADVICE[ref.source]
         yield StyledLine(
-            f"      ! {SOURCE_ADVICE[ref.source].left_alone}, so the revert LEAVES "
-            f"{format_count(len(paths), 'AWS-authored value')} untouched: {format_list(paths)}",
+            f"      ! {advice.left_alone}, so the revert LEAVES "
+            f"{format_count(len(paths), advice.omitted_value)} untouched: {format_list(paths)} "
+            "(AWS or a person may have set this)",
             "warn",
         )
