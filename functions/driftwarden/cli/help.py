@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from difflib import get_close_matches
 from typing import Any, Final
 
 import click
 
 from driftwarden.core.formatting.wrapping import UNBREAKABLE
 
+_CDKD_SECTION: Final = {"If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict")}
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to scan": ("--all", "--stack-region", "--only"),
     "What the deploy passes": ("--parameters", "--tags", "--change-set"),
@@ -23,10 +25,12 @@ OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     ),
     "AWS access": ("--profile", "--role-arn"),
     "Deployment": ("--deployment", "--control-bucket", "--reports-bucket"),
-    "If you use cdkd": ("--source", "--state-bucket", "--state-prefix", "--strict"),
+    **_CDKD_SECTION,
 }  # fmt: skip
 _MAX_SUMMARY_LENGTH: Final = 200
 _MAX_TERM_WIDTH: Final = 24
+_MIN_SIMILARITY: Final = 0.82
+"""`aprove` is a mistyped `approve`, but `deploy` is not a mistyped `predeploy`."""
 _ARGUMENTS_KEY: Final = "driftwarden.arguments"
 _NO_BREAK_SPACE: Final = "\N{NO-BREAK SPACE}"
 _NO_BREAK_HYPHEN: Final = "\N{NON-BREAKING HYPHEN}"
@@ -86,6 +90,22 @@ class DocumentedCommand(click.Command):
         paragraphs.append(_format_paragraph("Examples", self.format_examples()))
         self.epilog = "\n\n".join(paragraphs)
 
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the options, and then those for cdkd, which most users do not need."""
+        rows = self._build_option_rows(ctx)
+        (cdkd_names,) = _CDKD_SECTION.values()
+        general = [name for name in rows if name not in cdkd_names]
+        _write_sections(formatter, rows, {"Options": general, **_CDKD_SECTION}, "")
+
+    def _build_option_rows(self, ctx: click.Context) -> dict[str, tuple[str, str]]:
+        options = (param for param in self.get_params(ctx) if isinstance(param, click.Option))
+        rows = {}
+        for option in options:
+            if row := option.get_help_record(ctx):
+                long_name = option.opts[-1]
+                rows[long_name] = row
+        return rows
+
     def format_examples(self) -> Iterator[str]:
         """Yield the lines of the examples, each after a shell comment."""
         for arguments, purpose in self.examples.items():
@@ -94,9 +114,31 @@ class DocumentedCommand(click.Command):
 
 
 class DocumentedGroup(DocumentedCommand, click.Group):
-    """A command with subcommands, which have examples too."""
+    """A command with subcommands, which have examples too.
+
+    Args:
+        advise: Returns what to run instead, or "", for the arguments that start with an unknown subcommand.
+    """
 
     command_class = DocumentedCommand
+
+    def __init__(self, *, advise: Callable[[Sequence[str]], str] | None = None, **settings: Any) -> None:
+        super().__init__(**settings)
+        self._advise = advise
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        super().format_options(ctx, formatter)
+        self.format_commands(ctx, formatter)
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name = args[0]
+        # click suggests the right spelling of a mistyped command.
+        is_command = name.startswith("-") or get_close_matches(name, self.commands, cutoff=_MIN_SIMILARITY)
+        if self._advise and not (is_command or ctx.resilient_parsing) and (advice := self._advise(args)):
+            ctx.fail(f"`{ctx.command_path}` has no command {name!r}. {advice}")
+        return super().resolve_command(ctx, args)
 
 
 class SectionedGroup(DocumentedGroup):
@@ -126,13 +168,7 @@ class SectionedCommand(DocumentedCommand):
         return super().parse_args(ctx, args)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        options = (param for param in self.get_params(ctx) if isinstance(param, click.Option))
-        rows = {}
-        for option in options:
-            if row := option.get_help_record(ctx):
-                long_name = option.opts[-1]
-                rows[long_name] = row
-        _write_sections(formatter, rows, OPTION_SECTIONS, "Other options")
+        _write_sections(formatter, self._build_option_rows(ctx), OPTION_SECTIONS, "Other options")
 
 
 def _format_paragraph(title: str, lines: Iterable[str]) -> str:

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 import click
 
 from driftwarden.aws.file_limit import raise_file_limit
+from driftwarden.cli.command_line import move_leading_options
 from driftwarden.cli.commands.predeploy import UNDETERMINED, predeploy
 from driftwarden.cli.exit_codes import FAILED, INTERRUPTED, SUCCESS
 from driftwarden.cli.invocation import Invocation
@@ -24,7 +25,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         arguments = sys.argv[1:]
     raise_file_limit()
     escape_unencodable_output(sys.stdout, sys.stderr)
-    sys.exit(_run(list(arguments)))
+    sys.exit(_run(move_leading_options(program, arguments)))
 
 
 def _run(arguments: list[str]) -> int:

@@ -7,6 +7,7 @@ from typing import Final
 
 import click
 
+from driftwarden.cli.command_line import advise_on_command
 from driftwarden.cli.commands.accept import accept
 from driftwarden.cli.commands.compare import compare
 from driftwarden.cli.commands.completion import completion
@@ -40,6 +41,7 @@ COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
 @click.group(
     cls=SectionedGroup,
     sections=COMMAND_SECTIONS,
+    advise=advise_on_command,
     context_settings={"help_option_names": ["-h", "--help"]},
     examples={"drift Shop": "Scan the stack Shop", "status": "List the open findings of a deployment"},
 )

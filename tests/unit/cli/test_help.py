@@ -72,3 +72,10 @@ def test_example_parses(monkeypatch: pytest.MonkeyPatch, example: str) -> None:
 def test_prints_completion_script(shell: str, capsys: pytest.CaptureFixture[str]) -> None:
     program(["completion", shell], standalone_mode=False)
     assert f"_DRIFTWARDEN_COMPLETE={shell}_complete" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("command_path", sorted(COMMANDS))
+def test_options_for_cdkd_have_their_own_group(command_path: str) -> None:
+    text = COMMANDS[command_path].get_help(click.Context(COMMANDS[command_path]))
+    general = text.partition("If you use cdkd:")[0]
+    assert not re.findall(r"^  --(?:state-\w+|source|strict)\b.*  ", general, re.MULTILINE)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import click
 
+from driftwarden.cli.command_line import advise_on_revert
 from driftwarden.cli.help import DocumentedGroup
 from driftwarden.cli.options import (
     DeploymentOptions,
@@ -46,6 +47,7 @@ class DecisionOptions(PlanOptions):
 
 @click.group(
     cls=DocumentedGroup,
+    advise=advise_on_revert,
     examples={
         "revert request FINDING_ID --reason 'close the port'": "Request a revert",
         "revert approve PLAN_ID --reason 'checked with the team'": "As a second person, approve it",

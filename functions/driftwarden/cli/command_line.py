@@ -1,0 +1,93 @@
+"""Handles what people type from habit: an option before its command, or a command that does not exist."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final
+
+import click
+
+from driftwarden.core.finding_ids import is_finding_id
+
+_SHARED_OPTIONS: Final = ("--profile", "--role-arn", "--deployment", "--region", "--stack-region")
+"""The options with a value that may precede the command, as in the AWS CLI."""
+_DECISIONS: Final = ("approve", "reject", "cancel")
+_MAKE_TARGETS: Final = ("deploy", "destroy", "install", "bootstrap")
+_PLAN_ID: Final = re.compile(r"[0-9a-f]{12,64}")
+
+
+def move_leading_options(program: click.Command, arguments: Sequence[str]) -> list[str]:
+    """Move shared options behind the command: `--profile prod status` becomes `status --profile prod`."""
+    names: list[str] = []
+    options: list[str] = []
+    rest = list(arguments)
+    command = program
+    while rest and isinstance(command, click.Group):
+        option, equals, _ = rest[0].partition("=")
+        if option in _SHARED_OPTIONS:
+            count = 1 if equals else 2
+            options += rest[:count]
+            del rest[:count]
+        elif rest[0] in command.commands:
+            command = command.commands[rest[0]]
+            names.append(rest.pop(0))
+        else:
+            break
+    if isinstance(command, click.Group):
+        # Without a command, the help is shown. The advice for an unknown one repeats the options.
+        if rest:
+            return [*names, *rest, *options]
+        return names
+    return [*names, *options, *rest]
+
+
+def advise_on_command(arguments: Sequence[str]) -> str:
+    """Return what to run instead of an unknown command, which is the first argument, or ""."""
+    name, *rest = arguments
+    if name in (*_DECISIONS, "request"):
+        return f"Run `{_format_command('revert', name, *_add_reason(rest or ['ID']))}`."
+    if name in ("show", "list"):
+        return f"For revert plans, run `{_format_command('revert', *arguments)}`. For findings, use `status`."
+    if name in _MAKE_TARGETS:
+        return f"To {name} Driftwarden itself, run `make {name}` in its clone. See docs/guides/install.md."
+    return ""
+
+
+def advise_on_revert(arguments: Sequence[str]) -> str:
+    """Return what to run if a finding, a plan or a stack follows `revert` directly."""
+    name, *rest = arguments
+    options = _select_shared_options(rest)
+    if _PLAN_ID.fullmatch(name):
+        approve = _format_command("revert", "approve", *_add_reason(arguments))
+        show = _format_command("revert", "show", name, *options)
+        return f"To review this plan, run `{show}`. To approve it, run `{approve}`."
+    if ids := [argument for argument in arguments if is_finding_id(argument)]:
+        # In `revert Shop --only ID`, the advice must not be to revert the whole stack.
+        targets, scope = ids, "the finding"
+    else:
+        targets, scope = [name], "the whole stack"
+    request = _format_command("revert", "request", *_add_reason([*targets, *options]))
+    direct = _format_command("drift", *targets, "--revert", *options)
+    return f"To ask an approver to revert {scope}, run `{request}`. With your own permissions: `{direct}`."
+
+
+def _select_shared_options(arguments: Sequence[str]) -> list[str]:
+    """Return the options that select the account, so that the advice does not lead to another one."""
+    selected: list[str] = []
+    for previous, argument in pairwise(("", *arguments)):
+        if previous in _SHARED_OPTIONS or argument.partition("=")[0] in _SHARED_OPTIONS:
+            selected.append(argument)
+    return selected
+
+
+def _add_reason(arguments: Sequence[str]) -> list[str]:
+    if any(argument.startswith("--reason") for argument in arguments):
+        return list(arguments)
+    return [*arguments, "--reason", "TEXT"]
+
+
+def _format_command(*arguments: str) -> str:
+    return shlex.join(("driftwarden", *arguments))

@@ -1,0 +1,71 @@
+"""Options before the command, and advice for commands that do not exist."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import click
+import pytest
+
+from driftwarden.cli.command_line import move_leading_options
+from driftwarden.cli.program import program
+from tests.support.cli.runner import invoke_cli
+
+ID = "022bb9bfc733-95bb9161abb3197d21bb9606"
+PLAN = "1906bbc49a36"
+
+
+@pytest.mark.parametrize(
+    ("typed", "run"),
+    [
+        ("--profile prod drift Shop", "drift --profile prod Shop"),
+        ("--profile=prod --deployment Dw revert list", "revert list --profile=prod --deployment Dw"),
+        ("revert --profile status show -- x", "revert show --profile status -- x"),
+        ("--profile prod", ""),
+        ("--version", "--version"),
+    ],
+)
+def test_shared_option_may_precede_the_command(typed: str, run: str) -> None:
+    assert move_leading_options(program, typed.split()) == run.split()
+
+
+def test_error_of_predeploy_keeps_its_status_after_an_option(capsys: pytest.CaptureFixture[str]) -> None:
+    assert invoke_cli(capsys, "--profile", "prod", "predeploy", "--unknown").status == 2
+
+
+@pytest.mark.parametrize(
+    ("typed", "advised"),
+    [
+        (f"revert {ID}", [f"revert request {ID} --reason TEXT", f"drift {ID} --revert"]),
+        (f"revert Shop --only {ID}", [f"revert request {ID} --reason TEXT", f"drift {ID} --revert"]),
+        (
+            "--profile prod revert Shop",
+            ["revert request Shop --profile prod --reason TEXT", "drift Shop --revert --profile prod"],
+        ),
+        (f"revert {PLAN}", [f"revert show {PLAN}", f"revert approve {PLAN} --reason TEXT"]),
+        (f"approve {PLAN}", [f"revert approve {PLAN} --reason TEXT"]),
+        (f"reject {PLAN} --reason no", [f"revert reject {PLAN} --reason no"]),
+        (f"show {PLAN}", [f"revert show {PLAN}"]),
+    ],
+)
+def test_unknown_command_names_the_right_one(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, typed: str, advised: list[str]
+) -> None:
+    result = invoke_cli(capsys, *typed.split())
+    assert result.status == 1
+    assert re.findall(r"`driftwarden (\S+ .*?)`", result.err.partition(". ")[2]) == advised
+
+    monkeypatch.setattr(click.Command, "invoke", lambda *_: None)
+    for command in advised:
+        program(shlex.split(command), standalone_mode=False)
+
+
+def test_deploy_is_not_taken_for_predeploy(capsys: pytest.CaptureFixture[str]) -> None:
+    error = invoke_cli(capsys, "deploy").err
+    assert "`make deploy`" in error
+    assert "predeploy" not in error
+
+
+def test_mistyped_command_is_not_taken_for_a_stack(capsys: pytest.CaptureFixture[str]) -> None:
+    assert "drift" not in invoke_cli(capsys, "revert", "aprove", PLAN).err
