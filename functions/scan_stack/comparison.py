@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
+from driftwarden.core.errors import StateBucketNotFound, StateNotFound
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import SourceKind, StackRef, StackState
 from driftwarden.findings.evidence import ScanInputs
 from driftwarden.fleet.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
@@ -39,6 +40,9 @@ class Comparison:
 
 def describe_failure(context: ScanContext, error: Exception) -> Comparison:
     """Return the result of a scan that an error stopped."""
+    is_listed_as_cdkd = context.stack.source is SourceKind.CDKD and not context.event.fleet
+    if is_listed_as_cdkd and type(error) in (StateBucketNotFound, StateNotFound):
+        error = type(error)(f'{error} If CloudFormation deploys this stack, set `source = "cloudformation"`.')
     document = build_failure_report(
         context.stack.ref, error, scan=context.metadata, finished=datetime.now(UTC), redactor=redactor
     )

@@ -118,7 +118,8 @@ class WatchedStack(StackTable):
     """Stack name, as `driftwarden status --verbose` lists it."""
     region: Region
     """Region of the stack."""
-    source: Source = SourceKind.CDKD
+    # `apply_defaults` refuses a table that neither sets nor inherits this.
+    source: Source = SourceKind.CLOUDFORMATION
     role_arn: RoleArn | None = None
     """Role to assume to read state and resources in another account."""
     resource_types: list[TypeName] | None = Field(default=None, min_length=1)
@@ -136,6 +137,15 @@ class WatchedStack(StackTable):
         path = Path((info.context or {}).get("folder", "."), value)
         read_state_file(path)
         return str(path)
+
+    def apply_defaults(self, defaults: DeploymentDefaults) -> Self:
+        # The source decides the scanner's permissions, and a template is built without a request to AWS.
+        if "source" not in self.model_fields_set and defaults.source is None:
+            raise ValueError(
+                f'source: say what deploys {self.name}. Add `source = "cloudformation"`, which includes the '
+                'CDK and SAM, or `source = "cdkd"`, which was the default in 0.6.0'
+            )
+        return super().apply_defaults(defaults)
 
     def _list_inapplicable_defaults(self, defaults: DeploymentDefaults) -> set[str]:
         ref = self.inherit(defaults, ["source"]).ref

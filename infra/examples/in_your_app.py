@@ -17,8 +17,8 @@ scanner = DriftScanner(
     stack,
     "Drift",
     stacks=[
-        WatchedStack(name="Shop", region="eu-central-1", revert=True, watch_events=True),
-        WatchedStack(name="Billing", region="us-east-1", schedule="rate(6 hours)"),
+        WatchedStack(name="Shop", region="eu-central-1", source="cdkd", revert=True, watch_events=True),
+        WatchedStack(name="Billing", region="us-east-1", source="cdkd", schedule="rate(6 hours)"),
     ],
     settings=DeploymentDefaults(
         alert_subscriptions=["ops@example.com"], approval_subscriptions=["leads@example.com"]

@@ -31,6 +31,7 @@ four_eyes = false
 [[stacks]]
 name = "Shop"
 region = "{REGION}"
+source = "cdkd"
 role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reader"
 revert = true
 revert_role_arn = "arn:aws:iam::{MEMBER}:role/driftwarden-reverter"

@@ -43,7 +43,7 @@ class SourceSettings(BaseModel):
     model_config = TABLE_CONFIG
 
     source: Source | None = None
-    """The tool that deploys the stacks. Set it in `[[stacks]]`, where the default is cdkd.
+    """The tool that deploys the stacks. A `[[stacks]]` table needs it.
 
     A fleet covers both tools by default.
     """

@@ -13,7 +13,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import StateBucketError, StateError
+from driftwarden.core.errors import DriftwardenError, StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import StackId
 from driftwarden.findings.model import SCAN_FAILURE_ID
@@ -332,3 +332,12 @@ class TestExplainStoredFinding:
         run_scanner()
         result = account.run("explain", finding)
         assert (result.status, "VisibilityTimeout: resolved since" in result.out) == (0, True)
+
+
+def test_scanner_without_cdkd_state_names_the_other_source(
+    account: Account, run_scanner: Callable[..., list[Any]]
+) -> None:
+    account.deploy_queue()
+    with pytest.raises(DriftwardenError):
+        run_scanner(source="cdkd")
+    assert 'set `source = "cloudformation"`' in account.run("status").out

@@ -24,7 +24,8 @@ def example(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
 def large_deployment(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     """A deployment with more stack settings than fit in a Lambda environment."""
     stacks = "".join(
-        f'[[stacks]]\nname = "Stack{"x" * 60}{n}"\nregion = "us-east-1"\nstate_prefix = "other"\n'
+        f'[[stacks]]\nsource = "cdkd"\nname = "Stack{"x" * 60}{n}"\nregion = "us-east-1"\n'
+        'state_prefix = "other"\n'
         'resource_types = ["AWS::SQS::Queue"]\nrevert = true\nwatch_events = true\n'
         for n in range(40)
     )

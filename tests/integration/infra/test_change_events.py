@@ -17,7 +17,12 @@ from tests.support.infra.templates import collect_actions, find_by_prefix, find_
 from tests.support.scan.traffic import TRAFFIC
 
 ConfigWriter = Callable[[str], Path]
-SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\nresource_types = ["AWS::SQS::Queue"]\n'
+SHOP = """[[stacks]]
+name = "Shop"
+region = "eu-central-1"
+source = "cdkd"
+resource_types = ["AWS::SQS::Queue"]
+"""
 MAX_PATTERN_CHARS = 2048
 """Characters of an event pattern (EventBridge quotas)."""
 

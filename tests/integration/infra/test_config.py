@@ -18,7 +18,8 @@ from tests.support.paths import ROOT
 
 ConfigWriter = Callable[[str], Path]
 
-SHOP = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\n'
+SHOP = '[[stacks]]\nsource = "cdkd"\nname = "Shop"\nregion = "eu-central-1"\n'
+WITHOUT_SOURCE = '[[stacks]]\nname = "Shop"\nregion = "eu-central-1"\n'
 ORGANIZATION = '[[fleets]]\nname = "all"\norganization_id = "o-abcdefghij"\n'
 READER = 'role_arn = "arn:aws:iam::444455556666:role/reader"\n'
 
@@ -41,7 +42,7 @@ def test_size_examples_are_valid(name: str) -> None:
     assert load_config(ROOT / "infra" / f"{name}.toml").stacks
 
 
-def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None:
+def test_stack_requires_only_name_region_and_source(write_config: ConfigWriter) -> None:
     config = load_config(write_config(SHOP))
     assert config.defaults.state_prefix == "cdkd"
     assert config.stacks[0].undeclared == "drift"
@@ -50,18 +51,18 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
 @pytest.mark.parametrize(
     ("text", "line", "expected"),
     [
-        (SHOP + 'schedul = "rate(1 hour)"\n', 4, "stacks.0.schedul: no such setting"),
-        (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 7, "stacks.1.region: invalid value"),
-        ('[[stacks]]\nname = "Shop"\n', 1, "stacks.0.region: Field required"),
+        (SHOP + 'schedul = "rate(1 hour)"\n', 5, "stacks.0.schedul: no such setting"),
+        (SHOP + "\n" + SHOP.replace("eu-central-1", "Frankfurt"), 9, "stacks.1.region: invalid value"),
+        ('[[stacks]]\nsource = "cdkd"\nname = "Shop"\n', 1, "stacks.0.region: Field required"),
         ('[defaults]\nschedule = "hourly"\n\n' + SHOP, 2, "defaults.schedule: invalid value"),
         ("[defaults]\nreport_retention_days = 0\n" + SHOP, 2, "defaults.report_retention_days"),
-        (SHOP + 'secrets = [\n  "db-password",\n]\n', 4, "stacks.0.secrets.0: invalid value"),
-        (SHOP + 'extra_read_actions = ["s3:PutObject"]\n', 4, "stacks.0.extra_read_actions.0"),
-        (SHOP + 'extra_read_actions = ["s3:Get*"]\n', 4, "stacks.0.extra_read_actions.0"),
-        (SHOP.replace("eu-central-1", "eu-centrall-1"), 3, "AWS has no region eu-centrall-1; did you mean"),
-        (SHOP + 'timezone = "Europe/Berlim"\n', 4, "Europe/Berlim is not an IANA time zone; did"),
-        (SHOP + 'schedule = "rate(0 hours)"\n', 4, "stacks.0.schedule: write rate(5 minutes)"),
-        (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 4, "stacks.0.schedule: Invalid hour value '25'"),
+        (SHOP + 'secrets = [\n  "db-password",\n]\n', 5, "stacks.0.secrets.0: invalid value"),
+        (SHOP + 'extra_read_actions = ["s3:PutObject"]\n', 5, "stacks.0.extra_read_actions.0"),
+        (SHOP + 'extra_read_actions = ["s3:Get*"]\n', 5, "stacks.0.extra_read_actions.0"),
+        (SHOP.replace("eu-central-1", "eu-centrall-1"), 4, "AWS has no region eu-centrall-1; did you mean"),
+        (SHOP + 'timezone = "Europe/Berlim"\n', 5, "Europe/Berlim is not an IANA time zone; did"),
+        (SHOP + 'schedule = "rate(0 hours)"\n', 5, "stacks.0.schedule: write rate(5 minutes)"),
+        (SHOP + 'schedule = "cron(0 25 * * ? *)"\n', 5, "stacks.0.schedule: Invalid hour value '25'"),
         (
             '[defaults]\nfour_eyes = false\napprovers = ["arn:aws:iam::111122223333:user/ann"]\n' + SHOP,
             1,
@@ -77,9 +78,9 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
         ("[defaults]\napprover_groups = { leads = [] }\n" + SHOP, 2, "defaults.approver_groups"),
         ('[defaults]\napproval_timeout = "90d"\n' + SHOP, 2, "89d is the maximum"),
         ('[[fleets]]\nname = "all"\nexclude = ["Old"]\n', 3, "fleets.0.exclude: no such setting"),
-        (SHOP + 'role_arn = "reader"\n', 4, "expected a role ARN"),
-        (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 4, "did you mean AWS::SQS::Queue"),
-        (SHOP + 'resource_types = ["s3::bucket"]\n', 4, "did you mean AWS::S3::Bucket"),
+        (SHOP + 'role_arn = "reader"\n', 5, "expected a role ARN"),
+        (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 5, "did you mean AWS::SQS::Queue"),
+        (SHOP + 'resource_types = ["s3::bucket"]\n', 5, "did you mean AWS::S3::Bucket"),
         ('[defaults]\nstate_bucket = "hub"\n' + SHOP + READER, 1, "state_bucket: not used with a role"),
         (SHOP + SHOP, 1, "stack Shop in eu-central-1 is listed twice"),
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
@@ -91,7 +92,7 @@ def test_stack_requires_only_name_and_region(write_config: ConfigWriter) -> None
             1,
             "revert_sources: the fleet scans only cdkd stacks",
         ),
-        (SHOP + 'name = "Shop"\n', 4, "not valid TOML"),
+        (SHOP + 'name = "Shop"\n', 5, "not valid TOML"),
         (
             '[defaults]\nstate_prefix = "cdkd"\n',
             1,
@@ -117,10 +118,12 @@ def test_same_stack_name_allowed_in_two_accounts(write_config: ConfigWriter) -> 
 
 
 def test_reports_all_errors(write_config: ConfigWriter) -> None:
-    path = write_config('[defaults]\ntimezone = "+2"\n[[stacks]]\nname = "1"\nregion = "eu-central-1"\n')
+    path = write_config(
+        '[defaults]\ntimezone = "+2"\n[[stacks]]\nsource = "cdkd"\nname = "1"\nregion = "eu-central-1"\n'
+    )
     with pytest.raises(ConfigurationError) as raised:
         load_config(path)
-    assert [line.split(": ")[0] for line in raised.value.lines] == [f"{path}:2", f"{path}:4"]
+    assert [line.split(": ")[0] for line in raised.value.lines] == [f"{path}:2", f"{path}:5"]
 
 
 def test_missing_file_error_points_to_example(tmp_path: Path) -> None:
@@ -153,7 +156,7 @@ def test_rejects_invalid_state_file(write_config: ConfigWriter, tmp_path: Path, 
         (tmp_path / "state.json").write_text(content)
     path = write_config(SHOP + 'state_file = "state.json"\n')
     problem = "No such file" if content is None else "is not a state record"
-    with pytest.raises(ConfigurationError, match=rf":4: stacks\.0\.state_file: .*{problem}"):
+    with pytest.raises(ConfigurationError, match=rf":5: stacks\.0\.state_file: .*{problem}"):
         load_config(path)
 
 
@@ -210,11 +213,15 @@ KEY = "arn:aws:kms:eu-central-1:111122223333:key/state"
     ("defaults", "table", "expected"),
     [
         ("", FLEET, {"attribution": True, "revert": False, "source": None}),
-        ('source = "cloudformation"\nrevert = true', SHOP, {"source": "cloudformation", "revert": True}),
+        (
+            'source = "cloudformation"\nrevert = true',
+            WITHOUT_SOURCE,
+            {"source": "cloudformation", "revert": True},
+        ),
         ('chat = true\ntimezone = "CET"', FLEET + 'timezone = "UTC"', {"chat": True, "timezone": "UTC"}),
         (
             'source = "cloudformation"\nrevert = true',
-            SHOP.replace("Shop", "Driftwarden"),
+            WITHOUT_SOURCE.replace("Shop", "Driftwarden"),
             {"revert": False},
         ),
         (
@@ -260,12 +267,27 @@ def test_stack_name_can_allow_reverts_in_several_accounts(write_config: ConfigWr
 
 
 def test_revert_is_rejected_for_a_stack_that_a_tool_manages(write_config: ConfigWriter) -> None:
-    stack = SHOP.replace("Shop", "eksctl-shop-cluster") + 'source = "cloudformation"\nrevert = true\n'
+    stack = (
+        WITHOUT_SOURCE.replace("Shop", "eksctl-shop-cluster") + 'source = "cloudformation"\nrevert = true\n'
+    )
     with pytest.raises(ConfigurationError, match="managed by eksctl"):
         load_config(write_config(stack))
 
 
 def test_default_revert_skips_protected_stacks_and_organizations(write_config: ConfigWriter) -> None:
-    toolkit = SHOP.replace("Shop", "CDKToolkit") + 'source = "cloudformation"\n'
+    toolkit = WITHOUT_SOURCE.replace("Shop", "CDKToolkit") + 'source = "cloudformation"\n'
     config = load_config(write_config("[defaults]\nrevert = true\n" + toolkit + ORGANIZATION))
     assert not config.allows_reverts
+
+
+def test_listed_stack_without_a_source_gets_the_line_to_add(write_config: ConfigWriter) -> None:
+    table = WITHOUT_SOURCE
+    with pytest.raises(
+        ConfigurationError, match=r':1: .*Shop.*`source = "cloudformation"`.*`source = "cdkd"`'
+    ):
+        load_config(write_config(table))
+    for source in ("cdkd", "cloudformation"):
+        assert load_config(write_config(f'{table}source = "{source}"')).stacks[0].source == source
+        assert (
+            load_config(write_config(f'[defaults]\nsource = "{source}"\n{table}')).stacks[0].source == source
+        )

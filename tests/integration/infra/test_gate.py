@@ -51,7 +51,7 @@ SHOP_TYPES = (
 HARMLESS = {"kms:Decrypt", "xray:PutTelemetryRecords", "xray:PutTraceSegments", "s3express:CreateSession"}
 OWN_PREFIXES = ("Gate", "Scan", "Reports", "Alerts", "Encryption", "Failures", ":Driftwarden-")
 """Logical id and name prefixes of the deployment's own resources."""
-SHOP = '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\n'
+SHOP = '[[stacks]]\nsource = "cdkd"\nname = "Shop"\nregion = "us-east-1"\n'
 FUNCTIONS = WorkflowTargets(
     partition="aws",
     plan="plan",
@@ -160,7 +160,8 @@ class TestRoles:
     def test_policies_fit_iam_quotas(self, write_config: Callable[[str], Path], tmp_path: Path) -> None:
         regions = ("eu-central-1", "eu-west-1", "ap-south-1")
         stacks = "".join(
-            f'[[stacks]]\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\nrevert = true\n' for n in range(9)
+            f'[[stacks]]\nsource = "cdkd"\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\nrevert = true\n'
+            for n in range(9)
         )
         assembly = synthesize(write_config(stacks), tmp_path / "out")
         sizes = {

@@ -12,6 +12,7 @@ from botocore.client import BaseClient
 from click.testing import CliRunner, Result
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.model import SourceKind
 from driftwarden.fleet.deployment import describe_deployment
 from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
 from infra.manage import (
@@ -96,7 +97,7 @@ def writes(monkeypatch: pytest.MonkeyPatch, stacks: dict[str, str]) -> list[str]
 
 
 def prepare(*, revert: bool) -> None:
-    watched = WatchedStack(name="Shop", region="us-east-1", revert=revert)
+    watched = WatchedStack(name="Shop", source=SourceKind.CDKD, region="us-east-1", revert=revert)
     prepare_update(Clients(), DeploymentConfig(stacks=[watched]))
 
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import infra
+from driftwarden.core.model import SourceKind
 from driftwarden.remediation.permissions.write_permissions import list_revert_role_actions
 from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
 from infra.shared.quotas import (
@@ -224,6 +225,7 @@ def test_extra_write_actions_of_many_accounts_fit_the_revert_role(tmp_path: Path
     stacks = [
         WatchedStack(
             name=f"Shop{number}",
+            source=SourceKind.CDKD,
             region="eu-west-1",
             role_arn=f"arn:aws:iam::{number:012}:role/driftwarden-reader",
             revert=True,

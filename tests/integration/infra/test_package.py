@@ -15,6 +15,7 @@ import pytest
 # Import before the CDK: this selects the Node.js binary.
 import infra  # noqa: F401
 from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.model import SourceKind
 from tests.support.paths import ROOT
 
 LEFTOVERS = (
@@ -144,7 +145,7 @@ def test_gate_requires_revertible_stack() -> None:
     from infra.library import ApprovalGate, DriftScanner, WatchedStack
 
     stack = cdk.Stack(cdk.App(context={"aws:cdk:bundling-stacks": []}), "Mine")
-    shop = WatchedStack(name="Shop", region="us-east-1")
+    shop = WatchedStack(name="Shop", source=SourceKind.CDKD, region="us-east-1")
     scanner = DriftScanner(stack, "Drift", stacks=[shop])
     with pytest.raises(ConfigurationError, match="No stack of Mine/Drift allows reverts"):
         ApprovalGate(stack, "Gate", scanner=scanner)

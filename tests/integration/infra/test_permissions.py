@@ -120,7 +120,7 @@ def test_state_reads_cover_only_state_and_locks(write_config: Callable[[str], Pa
     (tmp_path / "state.json").write_text(json.dumps(state))
     config = write_config(
         '[defaults]\nstate_bucket = "state-of-things"\nstate_prefix = "team/cdkd"\n'
-        '[[stacks]]\nname = "Shop~Queues"\nregion = "us-east-1"\nstate_file = "state.json"\n'
+        '[[stacks]]\nsource = "cdkd"\nname = "Shop~Queues"\nregion = "us-east-1"\nstate_file = "state.json"\n'
     )
     policy = synthesize(config, tmp_path / "out").get_scanner_statements("Shop")
     records = [json.dumps(r) for r in find_statement(policy, "ReadState")["Resource"]]

@@ -41,7 +41,7 @@ def sixty_stacks(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
 def test_adding_a_stack_anywhere_moves_no_other_scanner(write_config: ConfigWriter, position: int) -> None:
     before = get_assignments(load_config(write_config(build_config(60))))
     tables = build_config(60).split("[[stacks]]")[1:]
-    tables.insert(position, '\nname = "New"\nregion = "eu-west-1"\n')
+    tables.insert(position, '\nsource = "cdkd"\nname = "New"\nregion = "eu-west-1"\n')
     after = get_assignments(load_config(write_config("".join(f"[[stacks]]{table}" for table in tables))))
     assert {key: after[key] for key in before} == before
     assert len(after) == len(before) + 1

@@ -194,7 +194,9 @@ def test_missed_scan_periods_fit_cloudwatch_limits(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
     config = load_config(
-        write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
+        write_config(
+            f'[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'
+        )
     )
     interval = compute_scan_interval(config.stacks[0])
     evaluation = compute_evaluation_periods(interval)
@@ -209,7 +211,9 @@ def test_weekly_schedules_have_no_missed_scan_alarm(
     write_config: Callable[[str], Path], expression: str
 ) -> None:
     config = load_config(
-        write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
+        write_config(
+            f'[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'
+        )
     )
     assert compute_evaluation_periods(compute_scan_interval(config.stacks[0])) is None
 
@@ -224,7 +228,9 @@ def test_weekly_schedules_have_no_missed_scan_alarm(
 def test_flexible_time_window(
     write_config: Callable[[str], Path], tmp_path: Path, expression: str, window: dict[str, Any]
 ) -> None:
-    config = write_config(f'[[stacks]]\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n')
+    config = write_config(
+        f'[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\nschedule = "{expression}"\n'
+    )
     (schedule,) = synthesize(config, tmp_path / "out").find_resources("AWS::Scheduler::Schedule").values()
     assert schedule["FlexibleTimeWindow"] == window
 
@@ -242,7 +248,7 @@ def test_flexible_time_window(
 def test_scans_are_spread_over_the_shortest_interval(
     write_config: Callable[[str], Path], defaults: str, stack: int, fleet: int
 ) -> None:
-    tables = '[[stacks]]\nname = "A"\nregion = "us-east-1"\n[[fleets]]\nname = "all"\n'
+    tables = '[[stacks]]\nsource = "cdkd"\nname = "A"\nregion = "us-east-1"\n[[fleets]]\nname = "all"\n'
     config = load_config(write_config(f"[defaults]\n{defaults}\n{tables}"))
     assert compute_window_minutes(config.stacks[0]) == stack
     assert compute_window_minutes(config.fleets[0]) == fleet
@@ -250,7 +256,7 @@ def test_scans_are_spread_over_the_shortest_interval(
 
 def test_deployment_level_metrics_and_alarms(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     stacks = "".join(
-        f'[[stacks]]\nname = "{name}"\nregion = "{region}"\n'
+        f'[[stacks]]\nsource = "cdkd"\nname = "{name}"\nregion = "{region}"\n'
         for name in ("A", "B", "C")
         for region in ("us-east-1", "eu-west-1")
     )
@@ -351,6 +357,7 @@ def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: P
           "arn:aws:sqs:us-east-1:111122223333:alerts",
         ]
         [[stacks]]
+        source = "cdkd"
         name = "Shop"
         region = "us-east-1"
     """)
@@ -364,7 +371,7 @@ def test_subscription_protocols(write_config: Callable[[str], Path], tmp_path: P
 def test_taggable_resources_are_tagged(write_config: Callable[[str], Path], tmp_path: Path) -> None:
     config = write_config(
         '[defaults]\ntags = { team = "platform" }\n'
-        '[[stacks]]\nname = "Shop"\nregion = "us-east-1"\nrevert = true\n'
+        '[[stacks]]\nsource = "cdkd"\nname = "Shop"\nregion = "us-east-1"\nrevert = true\n'
     )
     assembly = synthesize(config, tmp_path / "out")
     expected_tags = [{"Key": "application", "Value": "driftwarden"}, {"Key": "team", "Value": "platform"}]
@@ -431,7 +438,7 @@ def member_defaults(tmp_path_factory: pytest.TempPathFactory) -> SynthesizedApp:
     config = tmp_path_factory.mktemp("defaults") / "config.toml"
     role = "arn:aws:iam::444455556666:role"
     config.write_text(
-        f'[[stacks]]\nname = "Shop"\nregion = "us-east-1"\nrole_arn = "{role}/reader"\n'
+        f'[[stacks]]\nsource = "cdkd"\nname = "Shop"\nregion = "us-east-1"\nrole_arn = "{role}/reader"\n'
         f'revert = true\nrevert_role_arn = "{role}/writer"\n'
     )
     return synthesize(config, config.with_name("out"))

@@ -15,11 +15,13 @@ deployment = "Driftwarden-staging"
 [[stacks]]
 name = "Default"
 region = "{REGION}"
+source = "cdkd"
 watch_events = true
 {REVERTS}
 [[stacks]]
 name = "Configured"
 region = "us-gov-east-1"
+source = "cdkd"
 resource_types = ["AWS::IAM::Role"]
 extra_read_actions = ["ssm:GetParameter"]
 secrets = ["{arn("ssm:parameter/listed")}", "{arn("secretsmanager:secret:listed")}"]
@@ -27,6 +29,7 @@ secret_kms_key_arns = ["{arn("kms:key/listed")}"]
 [[stacks]]
 name = "Member"
 region = "{REGION}"
+source = "cdkd"
 role_arn = "{arn("iam:role/driftwarden-reader")}"
 revert_role_arn = "{arn("iam:role/driftwarden-reverter")}"
 extra_read_actions = ["glue:GetPartitions"]

@@ -31,7 +31,9 @@ READ_PATTERNS = frozenset(json.loads(READ_PATTERNS_FILE.read_text(encoding="utf-
 def build_config(count: int) -> str:
     """Return a minimal TOML configuration with `count` stacks."""
     regions = ("eu-central-1", "us-east-1", "eu-west-1")
-    return "".join(f'[[stacks]]\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\n' for n in range(count))
+    return "".join(
+        f'[[stacks]]\nsource = "cdkd"\nname = "Stack{n}"\nregion = "{regions[n % 3]}"\n' for n in range(count)
+    )
 
 
 def to_list(value: Any) -> list[Any]:

@@ -9,7 +9,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import ResourceState, SourceKind
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
@@ -33,7 +33,7 @@ def parse_read_settings(advice: str) -> dict[str, Any]:
     """Return the advised settings, after checking that every kind of table accepts them."""
     settings = parse_settings(advice)
     for role in (None, "arn:aws:iam::111122223333:role/driftwarden-reader"):
-        WatchedStack(name="Shop", region="us-east-1", role_arn=role, **settings)
+        WatchedStack(name="Shop", source=SourceKind.CDKD, region="us-east-1", role_arn=role, **settings)
     ScheduledFleet(name="all", **settings)
     return settings
 
@@ -103,7 +103,9 @@ def test_denied_write_names_the_dependent_action() -> None:
 )
 def test_settings_that_cannot_take_effect_are_refused(settings: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match=r"every secret|not used with role_arn"):
-        DeploymentConfig(stacks=[WatchedStack(name="Shop", region="us-east-1", **settings)])
+        DeploymentConfig(
+            stacks=[WatchedStack(name="Shop", source=SourceKind.CDKD, region="us-east-1", **settings)]
+        )
 
 
 @pytest.mark.parametrize(

@@ -37,7 +37,11 @@ def test_lists_secrets_and_keys_including_those_of_nested_stacks(run: CliRunner)
     shop, other = load_config(CONFIG).stacks
     assert shop.secrets == [secret["ARN"], f"arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/shop/token"]
     assert shop.secret_kms_key_arns == [key["Arn"]]
-    assert other.model_dump(exclude_unset=True) == {"name": "Shopping", "region": "eu-west-1"}
+    assert other.model_dump(exclude_unset=True) == {
+        "name": "Shopping",
+        "region": "eu-west-1",
+        "source": "cdkd",
+    }
     assert SECRET not in CONFIG.read_text() + result.output
 
 

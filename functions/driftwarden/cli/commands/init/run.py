@@ -135,8 +135,7 @@ def _build_stack_table(
     session: CommandSession, options: InitOptions, ref: StackRef, states: Sequence[StackState]
 ) -> _Settings:
     table: _Settings = {"name": ref.name, "region": ref.region or session.clients.region}
-    if ref.source != SourceKind.CDKD:
-        table["source"] = ref.source.value
+    table["source"] = ref.source.value
     table["revert"] = options.allow_reverts
     return table | build_secret_settings(session, states, f"stack {ref.name}")
 
