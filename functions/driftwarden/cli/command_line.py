@@ -66,9 +66,11 @@ def advise_on_revert(arguments: Sequence[str]) -> str:
         return f"To review this plan, run `{show}`. To approve it, run `{approve}`."
     if ids := [argument for argument in arguments if is_finding_id(argument)]:
         # In `revert Shop --only ID`, the advice must not be to revert the whole stack.
-        targets, scope = ids, "the finding"
+        targets = ids
+        scope = "the finding"
     else:
-        targets, scope = [name], "the whole stack"
+        targets = [name]
+        scope = "the whole stack"
     request = _format_command("revert", "request", *_add_reason([*targets, *options]))
     direct = _format_command("drift", *targets, "--revert", *options)
     return f"To ask an approver to revert {scope}, run `{request}`. With your own permissions: `{direct}`."

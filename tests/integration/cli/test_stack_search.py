@@ -341,3 +341,9 @@ def test_scanner_without_cdkd_state_names_the_other_source(
     with pytest.raises(DriftwardenError):
         run_scanner(source="cdkd")
     assert 'set `source = "cloudformation"`' in account.run("status").out
+
+
+def test_plan_does_not_attribute_an_added_variable_to_aws(account: Account) -> None:
+    account.deploy_function({"MODE": "a"}, {"MODE": "b", "DB_PASSWORD": "added-by-hand"})
+    plan = account.run("drift", "Shop", "--revert", "--dry-run").out
+    assert "LEAVES 1 undeclared value untouched: Environment.Variables.DB_PASSWORD" in plan

@@ -65,6 +65,7 @@ def assert_self_contained(page: ParsedPage) -> None:
             "main",
             "form",
             "div",
+            "wbr",
             "label",
             "input",
             "select",

@@ -41,6 +41,10 @@ def test_hostile_text_is_shown_as_text(hostile: ScanReport) -> None:
     assert text.count("</script>") == 1
 
 
+def test_type_name_can_break_after_its_colons(scan: ScanReport) -> None:
+    assert re.search(r'<span class="type">AWS::<wbr>\w+::<wbr>\w+</span>', render(scan))
+
+
 def test_findings_are_sorted_and_linkable(scan: ScanReport) -> None:
     page = ParsedPage(render(scan))
     rows = [a for tag, a in page.elements if tag == "tr" and "data-level" in a]
