@@ -28,6 +28,8 @@ class ComparisonContext:
     other_stacks: OtherStacks = NO_OTHER_STACKS
     ignore_undeclared: bool = False
     """The caller discards undeclared values, so other stacks need not be read to explain them."""
+    reports_operation: bool = False
+    """Report the changes of auto scaling and other controllers too, if a deploy can reset them."""
     by_type: Mapping[str, Sequence[ResourceState]] = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

@@ -38,7 +38,8 @@ def apply_controllers(
     """
     root = get_record_context(record)
     template = record.properties
-    baseline = apply_sdk_calls(record, baseline, live, context)
+    if not context.reports_operation:
+        baseline = apply_sdk_calls(record, baseline, live, context)
     for schema_path, controller in root.rules.controlled_by.items():
         is_only_in_template = schema_path[0] in template and schema_path[0] not in baseline
         expected = template if is_only_in_template else baseline
@@ -53,7 +54,10 @@ def apply_controllers(
             expected=expected,
             actual=live,
         )
-        updated = _apply(controller, root, schema_path, value)
+        if context.reports_operation:
+            updated = _apply(_keep_surviving(controller, root, schema_path), root, schema_path, value)
+        else:
+            updated = _apply(controller, root, schema_path, value)
         if is_only_in_template:
             template = updated
         else:
@@ -62,6 +66,21 @@ def apply_controllers(
     if template is not record.properties:
         record = replace(record, properties=template)
     return record, baseline
+
+
+def _keep_surviving(controller: Controller, root: PropertyContext, path: SchemaPath) -> Controller:
+    """Return a controller that explains only the changes that a deploy keeps."""
+    spec = root.rules.property_specs.get(path)
+
+    def resolve(value: ControlledValue) -> Any:
+        survives = spec is not None and spec.survives_deploy
+        if callable(survives):
+            survives = survives(value)
+        if survives:
+            return controller(value)
+        return value.expected
+
+    return resolve
 
 
 def _apply(controller: Controller, prop: PropertyContext, subpath: SchemaPath, value: ControlledValue) -> Any:

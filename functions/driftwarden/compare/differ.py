@@ -300,7 +300,10 @@ class ResourceDiffer:
 
     @trace_rule("The value was set by auto scaling or by another resource of the stack.")
     def _is_set_by_sibling(self, prop: PropertyContext, expected: Any, actual: Any) -> bool:
-        if is_in_scaling_range(self.record, self.context, prop.schema_path, actual, self.current_element):
+        expects_scaling = prop.spec.survives_deploy is True or not self.context.reports_operation
+        if expects_scaling and is_in_scaling_range(
+            self.record, self.context, prop.schema_path, actual, self.current_element
+        ):
             return True
         # A sibling may fill in a value that was off or empty. Removing its part then gives `expected`.
         return expected in ("", False) and self.remove_sibling_values(prop, expected, actual) is expected

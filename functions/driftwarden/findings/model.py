@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
+from operator import attrgetter
 from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
 
 from pydantic import AfterValidator, Field
@@ -240,6 +241,11 @@ class TrackedFinding:
     def fingerprint(self) -> str:
         """Identifies the finding with its live value, as in `Notice.fingerprint`."""
         return f"{self.key} {self.digest}"
+
+    def has_same_acceptance(self, other: "TrackedFinding") -> bool:
+        """Return whether one acceptance hides one value in both findings, whatever their logical ids."""
+        fields = attrgetter("type", "path", "digest", "suppression")
+        return bool(fields(self) == fields(other))
 
     @property
     def end_reason(self) -> str:

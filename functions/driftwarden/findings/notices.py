@@ -75,6 +75,7 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
         *map(_identify, after.active_notices),
         *_iter_known_as_ignored(before, after),
         *_iter_already_suppressed(before),
+        *_iter_moved_acceptances(before, after),
         *_iter_announced_by_end(before, after),
     }
 
@@ -87,6 +88,15 @@ def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
     """
     for finding in before.suppressed:
         if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:
+            yield finding.fingerprint
+
+
+def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+    """Yield the fingerprints of accepted values that a deploy has moved to another logical id."""
+    keys = {finding.key for finding in after.suppressed}
+    gone = [old for old in before.suppressed if old.state is FindingState.ACCEPTED and old.key not in keys]
+    for finding in after.suppressed:
+        if any(finding.has_same_acceptance(old) for old in gone):
             yield finding.fingerprint
 
 

@@ -11,6 +11,7 @@ from driftwarden.compare.elements import get_property
 from driftwarden.core.model import Path, ResourceState, SourceKind
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.skipped import EQUIVALENT_TYPES
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME
 
@@ -90,7 +91,7 @@ def requires_replacement(resource_type: str, paths: Iterable[Path], source: Sour
 def allows_replacement(resource_type: str, paths: Iterable[Path]) -> bool:
     """Return whether a change at one of the paths could replace a resource."""
     schema = get_schema(resource_type)
-    if schema is None or resource_type == "AWS::CloudFormation::CustomResource":
+    if schema is None or resource_type in ("AWS::CloudFormation::CustomResource", *EQUIVALENT_TYPES):
         return bool(list(paths))  # The provider of a custom resource can replace it after any change.
 
     patterns = (*schema.create_only, *schema.conditional_create_only)

@@ -11,16 +11,18 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
 from driftwarden.core.findings import ResourceResult, SuppressionKind
-from driftwarden.core.model import NotComparedCause, Outcome, Properties, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Outcome, Properties, ResourceState, StackRef, StackState
 from driftwarden.keep.adoption import AdoptionChecker
 from driftwarden.keep.changes import ResourceChange
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.predeploy.deployed import AccountAccess
 from driftwarden.predeploy.deployment import Deployment
 from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset
+from driftwarden.predeploy.operation import explain_reset, iter_operation_results, report_operation
 from driftwarden.predeploy.other_declarations import WrittenResources
 from driftwarden.predeploy.predictions import build_prediction
 from driftwarden.predeploy.report import Decision, Prediction, StackPrediction, Verdict
@@ -28,6 +30,8 @@ from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import ProgressCallback
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_with_details
 from driftwarden.secrets import LiveResolver, Redactor, register_live_secrets, resolve_baseline
@@ -39,11 +43,21 @@ _UNFINISHED: Final = "A failed operation is unfinished, so a deploy can also upd
 
 @dataclass(frozen=True, slots=True)
 class _EvaluatedStack:
-    """A scanned stack, with the change of each resource or the `error` that left those unknown."""
+    """A scanned stack, with the change of each resource or the `error` that left those unknown.
+
+    `operation` has what normal operation changed (see `operation.py`).
+    """
 
     scan: StackScanDetails
+    operation: Sequence[ResourceScanResult]
     changes: Mapping[str, ResourceChange]
     error: str = ""
+
+    def get_new_record(self, result: ResourceScanResult) -> ResourceState | None:
+        """Return a scanned resource as the new template declares it, if it does."""
+        if change := self.changes.get(result.record.logical_id):
+            return change.record
+        return None
 
 
 def check_deployment(
@@ -91,13 +105,14 @@ def _get_live_properties(scan: StackScanDetails) -> dict[str, Properties]:
 
 
 def _evaluate_stack(scan: StackScanDetails, deployment: Deployment) -> _EvaluatedStack:
-    """Evaluate the new template and register its secrets, if the stack has or may have an edit."""
-    if not scan.report.findings and not _list_uncompared(scan):
-        return _EvaluatedStack(scan, changes={})
+    """Evaluate the new template and register its secrets, if a deploy could undo anything."""
+    operation = list(iter_operation_results(scan))
+    if not (scan.report.findings or operation or _list_uncompared(scan)):
+        return _EvaluatedStack(scan, operation, changes={})
     try:
-        stack = _EvaluatedStack(scan, deployment.list_changes(scan.report.ref))
+        stack = _EvaluatedStack(scan, operation, deployment.list_changes(scan.report.ref))
     except StateError as error:
-        stack = _EvaluatedStack(scan, changes={}, error=str(error))
+        stack = _EvaluatedStack(scan, operation, changes={}, error=str(error))
     _register_secrets(scan, stack.changes)
     return stack
 
@@ -125,7 +140,7 @@ def _build_result(stack: _EvaluatedStack, deployment: Deployment) -> StackPredic
     redact = deployment.access.secrets.redactor.redact_text
     return StackPrediction(
         ref=scan.report.ref,
-        predictions=tuple(sorted(_iter_predictions(stack, deployment), key=lambda item: item.rank)),
+        predictions=tuple(_list_predictions(stack, deployment)),
         problems=tuple(map(redact, problems)),
         warnings=tuple(map(redact, warnings)),
     )
@@ -171,30 +186,50 @@ def _iter_stack_problems(state: StackState, source: StackSource) -> Iterator[str
         yield str(error)
 
 
-def _iter_predictions(stack: _EvaluatedStack, deployment: Deployment) -> Iterator[Prediction]:
-    scanner = stack.scan.scanner
+def _list_predictions(stack: _EvaluatedStack, deployment: Deployment) -> list[Prediction]:
     find_asset: AssetFinder = find_no_asset  # A removed or unreadable stack has no update.
     if any(change.record for change in stack.changes.values()):
         find_asset = deployment.get_update(stack.scan.report.ref).new.find_asset
+    predictions = [*_predict_edits(stack, find_asset), *_predict_resets(stack, find_asset)]
+    return sorted(predictions, key=lambda item: item.rank)
+
+
+def _predict_edits(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[Prediction]:
+    scanner = stack.scan.scanner
+    for result, difference, decision in _decide_all(stack, scanner, stack.scan.results, find_asset):
+        suppression = difference.suppression
+        is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
+        # What another stack attaches is not an edit, so it must not fail every update.
+        if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
+            yield build_prediction(scanner, result, difference, stack.get_new_record(result), decision)
+
+
+def _predict_resets(stack: _EvaluatedStack, find_asset: AssetFinder) -> Iterator[Prediction]:
+    """Yield the changes of normal operation that are at risk. The others are no edits, so none is listed."""
+    scanner = report_operation(stack.scan.scanner)
+    for result, difference, decision in _decide_all(stack, scanner, stack.operation, find_asset):
+        logical_id = result.record.logical_id
+        old = scanner.state.records[logical_id]
+        if reset := explain_reset(old, difference, stack.changes.get(logical_id), decision):
+            yield build_prediction(scanner, result, difference, stack.get_new_record(result), reset)
+
+
+def _decide_all(
+    stack: _EvaluatedStack,
+    scanner: ResourceScanner,
+    results: Sequence[ResourceScanResult],
+    find_asset: AssetFinder,
+) -> Iterator[tuple[ResourceScanResult, Difference, Decision]]:
     rules = VerdictRules(
         scanner,
         stack.changes,
         AdoptionChecker(scanner, stack.changes, find_asset),
         WrittenResources(stack.changes, scanner.state.ref),
     )
-
-    for result in stack.scan.results:
-        change = stack.changes.get(result.record.logical_id)
+    for result in results:
         for difference in result.differences:
-            if change:
-                new = change.record
+            if result.record.logical_id in stack.changes:
                 decision = rules.decide(result.select_copy(difference.target), difference)
             else:
-                new = None
                 decision = Decision(Verdict.UNDETERMINED, stack.error)
-
-            suppression = difference.suppression
-            is_foreign = suppression and suppression.kind is SuppressionKind.OTHER_STACK
-            # What another stack attaches is not an edit, so it must not fail every update.
-            if not is_foreign or decision.verdict is Verdict.OVERWRITTEN:
-                yield build_prediction(scanner, result, difference, new, decision)
+            yield result, difference, decision

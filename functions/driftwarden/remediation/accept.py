@@ -1,4 +1,4 @@
-"""Accept findings. `drift --accept` also writes their live values to cdkd's state, as cdkd does.
+"""Accept findings. `drift --accept` also writes their live values to cdkd's state.
 
 An acceptance suppresses a finding while it has one value. A `StateEdit` also changes the value that cdkd
 expects. A property is unsettled if a failed deploy may have changed it.

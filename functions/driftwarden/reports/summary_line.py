@@ -11,11 +11,13 @@ from typing import Final
 from driftwarden.core.exit_codes import is_checked
 from driftwarden.core.findings import GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
+from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 
 _SYMBOLS: Final[Mapping[Style, str]] = {"good": "✓", "warn": "⚠", "bad": "✗"}
+_MAX_NAMED_SKIPPED: Final = 3
 
 
 def filter_by_outcome(report: StackReport, outcome: Outcome) -> list[ResourceResult]:
@@ -116,8 +118,8 @@ def format_coverage(report: StackReport) -> str:
     if unsupported:
         extra.append(f"{len(unsupported)} unsupported")
     nested = list(filter(_is_nested, skipped))
-    if skipped != nested:
-        extra.append(f"{len(skipped) - len(nested)} skipped")
+    if custom := [escape_controls(resource.logical_id) for resource in skipped if not _is_nested(resource)]:
+        extra.append(f"{len(custom)} skipped [{join_names(custom, _MAX_NAMED_SKIPPED)}]")
     if nested:
         extra.append(f"{format_length(nested, 'nested stack')} reported separately")
     if attempted or not extra:

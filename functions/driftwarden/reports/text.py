@@ -145,10 +145,19 @@ def _format_gaps(report: StackReport, *, verbose: bool) -> Iterator[StyledLine]:
         return
     if not verbose:
         yield StyledLine(f"  {summary} (--verbose gives the reasons)", "warn")
+        yield from _format_unresolved_references(report)
         return
     yield StyledLine(f"  {summary}", "warn")
     for resource, gap in sort_gaps(report.resources):
         yield StyledLine(f"    ! {format_gap(resource, gap)}", "warn")
+
+
+def _format_unresolved_references(report: StackReport) -> Iterator[StyledLine]:
+    """Name each reference that is not resolved, once for each resource, with what a revert does there."""
+    for resource in report.resources:
+        reasons = (gap.reason for gap in resource.gaps if not gap.fixable and "{{resolve:" in gap.reason)
+        for reason in dict.fromkeys(reasons):
+            yield StyledLine(f"    ! {format_resource(resource)}: {escape_controls(reason)}", "warn")
 
 
 def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:

@@ -1,7 +1,8 @@
-"""The CDK's standard custom resources whose effect can be read from AWS.
+"""The custom resources of the CDK and Amplify whose effect can be read from AWS.
 
 `Custom::LogRetention` sets the retention of a log group. `Custom::VpcRestrictDefaultSG` removes the rules of
 a VPC's default security group, so each rule there that no stack declares is reported as added.
+`Custom::AmplifyDynamoDBTable` manages the table of an Amplify data model.
 """
 
 from __future__ import annotations
@@ -9,7 +10,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState
+from driftwarden.core.model import Properties, ResourceState
+from driftwarden.resources.services.dynamodb.table import TABLE
 from driftwarden.resources.services.ec2.security_group import SECURITY_GROUP
 from driftwarden.resources.services.ec2.security_group_rules import (
     PEER_FIELDS_BY_DIRECTION,
@@ -19,11 +21,15 @@ from driftwarden.resources.services.ec2.security_group_rules import (
 )
 from driftwarden.resources.services.ec2.sibling_rules import is_declared_rule
 from driftwarden.resources.services.logs import LOG_GROUP
+from driftwarden.resources.skipped import EQUIVALENT_TYPES
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, ParentType, Removal
+from driftwarden.resources.spec.converters import capitalize_keys
+from driftwarden.resources.spec.expansion import Expansion, ExpansionInput
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import NotAddressableError
+from driftwarden.resources.spec.supplement import get_root_shape, to_schema_spelling
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import Write
@@ -101,4 +107,66 @@ DEFAULT_SECURITY_GROUP = ParentType(
     ),
 )
 
-TYPES: Final = {spec.name: spec for spec in (LOG_RETENTION, DEFAULT_SECURITY_GROUP)}
+# Source: the construct `AmplifyDynamoDBTable` in aws-amplify/amplify-category-api.
+_TABLE_INPUTS: Final = {
+    "attributeDefinitions": "AttributeDefinitions",
+    "billingMode": "BillingMode",
+    "deletionProtectionEnabled": "DeletionProtectionEnabled",
+    "globalSecondaryIndexes": "GlobalSecondaryIndexes",
+    "keySchema": "KeySchema",
+    "localSecondaryIndexes": "LocalSecondaryIndexes",
+    "pointInTimeRecoverySpecification": "PointInTimeRecoverySpecification",
+    "provisionedThroughput": "ProvisionedThroughput",
+    "sseSpecification": "SSESpecification",
+    "streamSpecification": "StreamSpecification",
+    "tableClass": "TableClass",
+    "tableName": "TableName",
+    "timeToLiveSpecification": "TimeToLiveSpecification",
+}
+
+
+def _expand_table(source: ExpansionInput) -> Properties:
+    """Return the properties of the equivalent `AWS::DynamoDB::Table`."""
+    declared = source.record.properties
+    table = {name: declared[key] for key, name in _TABLE_INPUTS.items() if key in declared}
+    # The schema gives `KeySchema` no fields, so each name is capitalized first.
+    return dict(to_schema_spelling(capitalize_keys()(table), get_root_shape(TABLE.name)))
+
+
+def _declare_amplify_table(name: str) -> ResourceType:
+    """Declare a table that is only read. Its tags are left out, because Amplify's handler adds its own."""
+    properties = {
+        path: replace(prop, write=(), remove=None)
+        for path, prop in TABLE.properties.items()
+        if path != "Tags"
+    }
+    options = tuple(key for key in _TABLE_INPUTS if key != "tableName")
+    return ResourceType(
+        name=name,
+        service=TABLE.service,
+        reader_id="{props.tableName}",
+        console_page=TABLE.console_page,
+        restore=TABLE.restore,
+        not_found_codes=TABLE.not_found_codes,
+        calls=tuple(call for call in TABLE.calls if call.result_key != "tags"),
+        deploy_inputs=(
+            *_HANDLER_INPUTS,
+            "allowDestructiveGraphqlSchemaUpdates",
+            "isImported",
+            "replaceTableUponGsiUpdate",
+        ),
+        expansions=(
+            Expansion(
+                sources=("tableName",),
+                options=options,
+                expand=_expand_table,
+                targets=tuple(_TABLE_INPUTS.values()),
+            ),
+        ),
+        properties=properties,
+    )
+
+
+_AMPLIFY_TABLES: Final = tuple(map(_declare_amplify_table, EQUIVALENT_TYPES))
+
+TYPES: Final = {spec.name: spec for spec in (LOG_RETENTION, DEFAULT_SECURITY_GROUP, *_AMPLIFY_TABLES)}

@@ -11,7 +11,15 @@ CDK_METADATA_TYPE: Final = "AWS::CDK::Metadata"
 NESTED_STACK_TYPE: Final = "AWS::CloudFormation::Stack"
 """The resource is not read. The stack that it creates is scanned like any other."""
 
-WATCHED_CUSTOM_TYPES: Final = frozenset({"Custom::LogRetention", "Custom::VpcRestrictDefaultSG"})
+EQUIVALENT_TYPES: Final = {
+    "Custom::AmplifyDynamoDBTable": "AWS::DynamoDB::Table",
+    "Custom::ImportedAmplifyDynamoDBTable": "AWS::DynamoDB::Table",
+}
+"""Custom resources that manage one AWS resource, with the type whose schema and severity rules apply."""
+
+WATCHED_CUSTOM_TYPES: Final = frozenset(
+    {"Custom::LogRetention", "Custom::VpcRestrictDefaultSG", *EQUIVALENT_TYPES}
+)
 """The custom resources that `custom_resources.py` declares."""
 
 _KNOWN_CUSTOM_TYPES: Final = re.compile(

@@ -42,6 +42,19 @@ def digest_declaration(record: ResourceState, path: Path) -> str:
     return digest_value(declared)
 
 
+def digest_lasting_child(record: ResourceState, path: Path) -> str:
+    """Return a digest of the id of the child at `path` if that child outlives the resource, or else ""."""
+    spec = get_declaration(record.resource_type)
+    if not (spec and path):
+        return ""
+    children = spec.defined_children.get(str(path[0]))
+    if not (children and children.get_lasting_id):
+        return ""
+    if lasting_id := children.get_lasting_id(record.properties, path):
+        return digest_value([record.resource_type, lasting_id])
+    return ""
+
+
 def mask_declaration(record: ResourceState, name: str) -> Any:
     """Return a declared property, or ABSENT, without credentials that a digest exposes to guessing."""
     declared = record.properties.get(name, ABSENT)

@@ -80,7 +80,7 @@ def locate_source(reference: DynamicReference, state: StackState) -> SecretSourc
     if not reference.resolvable:
         return UnresolvedReference(
             cause=NotComparedCause.UNRESOLVED_TOKEN,
-            reason=f"{escape_controls(reference.text)} can only be resolved by CloudFormation: use "
+            reason=f"{escape_controls(reference.text)} is never resolved by Driftwarden: use "
             "a secretsmanager or ssm reference to have it compared. A revert keeps the live value",
         )
     region = get_reference_region(reference, state)

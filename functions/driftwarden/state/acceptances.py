@@ -21,7 +21,7 @@ from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, Path, ResourceState, StackState
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.secrets.digests import digest_declaration, digest_value
+from driftwarden.secrets.digests import digest_declaration, digest_lasting_child, digest_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 
 _ADVICE: Final = {
@@ -83,7 +83,10 @@ class AcceptanceEntry(ExtensibleModel):
         # The value may have been unknown when it was accepted.
         if record.without_lookups:
             variants.append(record.without_lookups)
-        return all(digest_scope(variant, self.path) != self.declaration_digest for variant in variants)
+        digests = {digest_scope(variant, self.path) for variant in variants}
+        # Release 0.6.0 used the physical id for every path.
+        digests.update(_digest_scope(variant, variant.physical_id, self.path) for variant in variants)
+        return self.declaration_digest not in digests
 
 
 ResourceEntries: TypeAlias = dict[str, list[AcceptanceEntry]]
@@ -111,8 +114,15 @@ class AcceptanceDocument(VersionedModel):
 
 def digest_scope(record: ResourceState, path: Path) -> str:
     """Digest the resource's identity and its declaration at a path. Stored entries have this digest."""
-    resource_id = record.physical_id + record.stack_instance_id
-    identity = [record.resource_type, resource_id, digest_declaration(record, path)]
+    return _digest_scope(record, digest_lasting_child(record, path) or record.physical_id, path)
+
+
+def _digest_scope(record: ResourceState, resource_id: str, path: Path) -> str:
+    identity = [
+        record.resource_type,
+        resource_id + record.stack_instance_id,
+        digest_declaration(record, path),
+    ]
     if not path or has_elements(get_property(record.resource_type, path[:-1])):
         return digest_value(identity)
     return digest_value([*identity, path[0] in record.properties])
@@ -130,14 +140,20 @@ def attach_acceptances(bucket: StateBucket, key: str, state: StackState) -> Stac
     except InvalidObjectError as error:
         problem = f"{format_s3_uri(bucket.name, key)} {error}.{_ADVICE.get(error.condition, '')}"
     else:
-        acceptances = {
-            name: _convert_entries(entries[name], record, state)
-            for name, record in state.records.items()
-            if name in entries
-        }
+        departed = [entry for name in entries if name not in state.records for entry in entries[name]]
+        acceptances = {}
+        for name, record in state.records.items():
+            if found := [*_list_inherited(departed, record), *entries.get(name, ())]:
+                acceptances[name] = _convert_entries(found, record, state)
         return replace(state, acceptances=acceptances, acceptances_uri=format_s3_uri(bucket.name, key))
     message = f"Accepted values could not be loaded and may be reported as findings: {problem}"
     return replace(state, acceptances_error=message, warnings=(*state.warnings, message))
+
+
+def _list_inherited(departed: Sequence[AcceptanceEntry], record: ResourceState) -> list[AcceptanceEntry]:
+    """Return the entries of former resources for the children that this resource defines now."""
+    lasting = (entry for entry in departed if digest_lasting_child(record, entry.path))
+    return [entry for entry in lasting if entry.declaration_digest == digest_scope(record, entry.path)]
 
 
 def fetch_replaceable(bucket: StateBucket, key: str) -> FetchedObject | None:

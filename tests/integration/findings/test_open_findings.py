@@ -391,6 +391,7 @@ def test_findings_on_a_deleted_resource_give_way_to_its_deletion(stack: WatchedS
     stack.deleted_queues.add(stack.physical_ids["Queue"])
     (alert,) = stack.scan()
     assert [entry["reason"] for entry in alert["closed"]] == ["the resource was deleted"]
+    assert list_ends([alert]) == ["removed"]
     assert [finding.kind for finding in list_open(stack)] == ["deleted"]
 
 

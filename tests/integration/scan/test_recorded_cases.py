@@ -161,6 +161,7 @@ def keep_recorded_fields(actual: Any, recorded: Any) -> Any:
     [
         *sorted(file.stem for file in CORPUS.glob("*.jsonl")),
         "open/defaults",
+        "open/field",
         "open/hidden-edits",
         "open/reported-4",
         "open/reported-5",

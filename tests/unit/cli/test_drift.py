@@ -94,7 +94,7 @@ def test_custom_resources_are_skipped_and_metadata_is_invisible(run: CliRunner) 
     put_state("Shop", {"C": custom, "CDKMetadata": metadata})
     result = run("drift", "Shop")
     assert result.status == 0
-    assert "NOTHING was compared — 0 of 1 resource checked (1 skipped)" in result.out
+    assert "NOTHING was compared — 0 of 1 resource checked (1 skipped [C])" in result.out
 
 
 def test_empty_stack_has_no_check_mark(run: CliRunner) -> None:

@@ -84,6 +84,8 @@ def test_service_reader_shows_the_loss_of_a_create_only_or_deprecated_value(
     [
         ("AWS::RDS::DBInstance", {"DBName": "shop"}, {"DBClusterIdentifier": "aurora"}, {}),
         ("AWS::RDS::DBCluster", {"DatabaseName": "shop"}, {"SnapshotIdentifier": "old"}, {}),
+        ("AWS::EC2::Route", {"VpcEndpointId": "igw-1"}, {"GatewayId": "igw-1"}, {"GatewayId": "igw-2"}),
+        ("AWS::EC2::Route", {"GatewayId": "vpce-1"}, {"VpcEndpointId": "vpce-1"}, {}),
         ("AWS::EC2::SecurityGroupIngress", {"ToPort": 65535}, {"IpProtocol": "-1"}, {"IpProtocol": "tcp"}),
     ],
 )
@@ -173,3 +175,10 @@ def test_new_service_feature_is_ignored_while_disabled(diff: Diff) -> None:
         after = {"Features": [*before["Features"], {"Name": "LAMBDA_NETWORK_LOGS", "Status": status}]}
         result = diff("AWS::GuardDuty::Detector", before, after, observed=before)
         assert bool(result.changes) is drifted
+
+
+def test_only_a_gateway_in_automatic_mode_may_gain_a_zone(diff: Diff) -> None:
+    zones = [{"AvailabilityZone": f"eu-west-1{name}", "AllocationIds": [name]} for name in "ab"]
+    before, after = {"AvailabilityZoneAddresses": zones[:1]}, {"AvailabilityZoneAddresses": zones}
+    assert diff("AWS::EC2::NatGateway", {}, after, observed=before) == ComparisonResult()
+    assert diff("AWS::EC2::NatGateway", before, after, observed=before).changes

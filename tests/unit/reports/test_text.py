@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Gap, GapCause
+from driftwarden.core.findings import Gap, GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.lines import MAX_VALUE_LENGTH
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, StackRef
 from driftwarden.reports.text import format_report
@@ -52,7 +52,7 @@ SKIPPED = _make_finding(Outcome.SKIPPED, "Skipped")
     ("findings", "summary"),
     [
         ((CLEAN,), "✓ Shop (eu-west-1): no drift detected — 1 resource checked"),
-        ((CLEAN, SKIPPED), "✓ Shop (eu-west-1): no drift detected — 1 resource checked, 1 skipped"),
+        ((CLEAN, SKIPPED), "✓ Shop (eu-west-1): no drift detected — 1 resource checked, 1 skipped [Skipped]"),
         ((CLEAN, UNKNOWN), "⚠ Shop (eu-west-1): no drift detected — 1 resource checked, 1 unsupported"),
         (
             (CLEAN, PARTLY, PARTLY, UNKNOWN),
@@ -82,7 +82,7 @@ SKIPPED = _make_finding(Outcome.SKIPPED, "Skipped")
         (
             (SKIPPED, SKIPPED),
             "⚠ Shop (eu-west-1): no drift detected, but NOTHING was compared — "
-            "0 of 2 resources checked (2 skipped)",
+            "0 of 2 resources checked (2 skipped [Skipped, Skipped])",
         ),
         ((), "⚠ Shop (eu-west-1): no drift detected, but NOTHING was compared — 0 of 0 resources checked"),
     ],
@@ -216,3 +216,11 @@ def test_nested_stack_is_not_unsupported() -> None:
     )
     (line,) = _render(CLEAN, nested)
     assert line.endswith("no drift detected — 1 resource checked, 1 nested stack reported separately")
+
+
+def test_unresolved_reference_is_named_once_for_each_resource() -> None:
+    reason = "{{resolve:ssm-secure:/a}} is never resolved. A revert keeps the live value"
+    gaps = tuple(Gap(path=(name,), reason=reason) for name in ("A", "B"))
+    resource = ResourceResult(logical_id="Fn", resource_type="T", outcome=Outcome.CLEAN, gaps=gaps)
+    report = StackReport(ref=StackRef("Shop", "eu-west-1"), resources=(resource,), findings=())
+    assert sum(reason in line.text for line in format_report(report)) == 1

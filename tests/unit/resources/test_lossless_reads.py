@@ -13,10 +13,12 @@ from driftwarden.resources.services.cloudfront.config import convert_config
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
+from driftwarden.scan.resource.additions import get_definition
 
 ACCOUNT = "111122223333"
 FUNCTION = f"arn:aws:lambda:eu-west-1:{ACCOUNT}:function:app"
 ZONE = {"live": {"Name": "example.org."}, "main": {"DelegationSet": {"NameServers": ["ns-1.awsdns-01.com"]}}}
+ALLOW_ALL = {"RuleNumber": 100, "RuleAction": "allow", "Protocol": "-1", "CidrBlock": "0.0.0.0/0"}
 DEFAULT_STATEMENT = {
     "Sid": "__default_statement_ID",
     "Effect": "Allow",
@@ -88,6 +90,27 @@ def test_child_that_aws_created_is_reported_once_it_is_edited(
     read: Any = SimpleNamespace(account=ACCOUNT, get=lambda path, _: get_path(ZONE, path))
     assert is_implicit
     assert (is_implicit(created, read), is_implicit(edited, read)) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("is_default", "entry", "expected"),
+    [
+        (True, ALLOW_ALL, True),
+        (False, ALLOW_ALL, False),
+        (True, ALLOW_ALL | {"RuleNumber": 90}, False),
+        (True, ALLOW_ALL | {"RuleAction": "deny"}, False),
+    ],
+)
+def test_only_a_default_acl_starts_with_an_entry(is_default: bool, entry: Any, expected: bool) -> None:
+    is_implicit = get_collection("EC2::NetworkAcl", "Entries").is_implicit
+    read: Any = SimpleNamespace(get={"main.IsDefault": is_default}.get)
+    assert is_implicit
+    assert is_implicit(entry, read) is expected
+
+
+def test_added_stage_is_reported_without_its_deployment() -> None:
+    stage = {"stageName": "prod", "deploymentId": "d1"}
+    assert get_definition(get_collection("ApiGateway::RestApi", "Stages"), stage) == {"stageName": "prod"}
 
 
 @pytest.mark.parametrize("name", ["TrustedKeyGroups", "TrustedSigners"])

@@ -10,6 +10,7 @@ from typing import Final
 from driftwarden.compare.severity.triggers import Trigger
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Path, Severity, SeverityLevel
+from driftwarden.resources.skipped import EQUIVALENT_TYPES
 
 ANY_DEPTH: Final = "**"
 
@@ -62,7 +63,7 @@ class BuiltinRule:
 
 def matches_types(resource_type: str, patterns: str) -> bool:
     """Return whether a type matches one of the space-separated glob patterns, which omit `AWS::`."""
-    name = resource_type.removeprefix("AWS::")
+    name = EQUIVALENT_TYPES.get(resource_type, resource_type).removeprefix("AWS::")
     return any(fnmatchcase(name, pattern) for pattern in patterns.split())
 
 
@@ -89,7 +90,7 @@ _SERVICES_BY_CONTROL_PREFIX: Final = {
 
 def filter_controls(controls: tuple[str, ...], resource_type: str) -> tuple[str, ...]:
     """Return the CIS controls, and the Security Hub controls for the resource type's service."""
-    service = resource_type.removeprefix("AWS::").partition("::")[0]
+    service = EQUIVALENT_TYPES.get(resource_type, resource_type).removeprefix("AWS::").partition("::")[0]
 
     def applies(control: str) -> bool:
         prefix = control.partition(".")[0]

@@ -18,6 +18,7 @@ from zipfile import ZipFile
 import orjson
 
 from driftwarden.resources.schema.types import SchemaPath, TypeSchema
+from driftwarden.resources.skipped import EQUIVALENT_TYPES
 
 _read_lock = threading.Lock()
 """`ZipFile` counts its open entries without a lock."""
@@ -40,6 +41,8 @@ def get_schema(type_name: str) -> TypeSchema | None:
     Returns:
         The schema, or None for an unknown type.
     """
+    if type_name in EQUIVALENT_TYPES:
+        return get_schema(EQUIVALENT_TYPES[type_name])
     with _read_lock:
         if type_name not in list_known_types():
             return None

@@ -59,6 +59,7 @@ REPLICATION_INSTANCE = ResourceType(
         "AutoMinorVersionUpgrade": Prop(default=True, evidence="CreateReplicationInstance reference"),
         "AvailabilityZone": Prop(
             controlled_by=accept_if(lambda value: value.is_enabled("MultiAZ")),
+            survives_deploy=True,
             evidence="ReplicationInstance reference: the standby is in another zone",
         ),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),

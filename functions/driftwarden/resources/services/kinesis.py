@@ -198,6 +198,7 @@ STREAM = ParentType(
             empty=[],
             write=_MONITORING,
             controlled_by=_resolve_metrics,
+            survives_deploy=True,
             evidence="the AWS CLI's example for enable-enhanced-monitoring",
         ),
         "MaxRecordSizeInKiB": Prop(response_path="summary.MaxRecordSizeInKiB", write=_SIZE),
@@ -216,6 +217,7 @@ STREAM = ParentType(
             write=_SHARDS,
             warn="shards are split or merged, which may override automatic scaling",
             autoscaled_by=_get_on_demand_range,
+            survives_deploy=True,
             evidence="StreamModeDetails reference",
         ),
         "StreamEncryption": Prop(

@@ -23,7 +23,7 @@ CLUSTER = ResourceType(
     name="AWS::MSK::Cluster",
     properties={
         "BrokerNodeGroupInfo.StorageInfo.EBSStorageInfo.VolumeSize": Prop(
-            autoscaled_by=scaled_by("kafka:broker-storage:VolumeSize", _is_cluster)
+            autoscaled_by=scaled_by("kafka:broker-storage:VolumeSize", _is_cluster), survives_deploy=True
         ),
         "ClientAuthentication.Unauthenticated.Enabled": Prop(
             initial_value=_has_no_authentication,

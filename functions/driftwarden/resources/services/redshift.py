@@ -101,6 +101,7 @@ CLUSTER = ResourceType(
         ),
         "AvailabilityZone": Prop(
             controlled_by=accept_if(_can_change_zone),
+            survives_deploy=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ClusterType": Prop(

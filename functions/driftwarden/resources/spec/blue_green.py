@@ -83,6 +83,15 @@ def resolve_forward_action(value: ControlledValue) -> Any:
     return action
 
 
+def serves_same_targets(value: ControlledValue) -> bool:
+    """Return whether traffic goes where the expected action sends it, as after a shift back to blue."""
+    before, after = (
+        [target for target in _list_targets(action) if str(get_path(target, "Weight")) != "0"]
+        for action in (value.expected, value.actual)
+    )
+    return _has_same_targets(before, after)
+
+
 def is_other_group_of_pair(value: ControlledValue) -> bool:
     """Match a target group ARN that a deployment replaced with the other one of its pair."""
     return any(

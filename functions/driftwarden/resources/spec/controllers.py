@@ -74,6 +74,11 @@ def accept_if(can_produce: Callable[[ControlledValue], bool]) -> Controller:
     return resolve
 
 
+def is_undeclared(value: ControlledValue) -> bool:
+    """A `Prop.survives_deploy` for a value that a deploy writes only if the template has it."""
+    return value.declared is ABSENT
+
+
 def accept_new_default(old: Any, new: Any) -> Controller:
     """Build a rule for a default that AWS changed on existing resources. It skips declared values."""
     return accept_if(lambda value: value.declared is ABSENT and (value.expected, value.actual) == (old, new))

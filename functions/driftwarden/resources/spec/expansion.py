@@ -52,6 +52,8 @@ class DefinedChildren:
         read: Given the expected children by name, returns those of them that exist.
         advice: How to restore a child. Reverts do not write it.
         controlled_by: As in `Prop`.
+        get_lasting_id: For a child that outlives its resource. Given the declared properties and a path,
+            returns an id that the resource's successors share, or "". Findings and acceptances follow it.
     """
 
     resource_type: str
@@ -59,6 +61,7 @@ class DefinedChildren:
     read: Callable[[ChildRead, Properties], Properties]
     advice: str
     controlled_by: Controller | None = None
+    get_lasting_id: Callable[[Properties, Path], str] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -33,7 +33,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
-from driftwarden.resources.spec.controllers import Controller
+from driftwarden.resources.spec.controllers import ControlledValue, Controller
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.sources import TERRAFORM, UNDOCUMENTED
@@ -101,6 +101,8 @@ class Prop:
             captured element that no stack declares is not expected.
         autoscaled_by: Yields the ranges within which auto scaling may change the number.
         controlled_by: Updates the expected value with the changes of a declared controller.
+        survives_deploy: Whether a deploy keeps what auto scaling or the controller changed, or a function
+            that decides it for a controlled value. Otherwise `predeploy` warns that an update can reset it.
 
     Writing:
         write: The writes that send it. They run in the order of `ResourceType.writes`.
@@ -151,6 +153,7 @@ class Prop:
     detachable: bool = False
     autoscaled_by: ScalingRangesFinder | None = None
     controlled_by: Controller | None = None
+    survives_deploy: bool | Callable[[ControlledValue], bool] = False
 
     # Writing
     write: AnyWrite | tuple[AnyWrite, ...] = ()

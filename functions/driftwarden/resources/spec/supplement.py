@@ -19,22 +19,25 @@ def build_object_reader(name: str) -> Prop:
     """
 
     def read(context: ResourceRead) -> Any:
-        schema = get_schema(context.record.resource_type)
-        shape = Shape()
-        if schema:
-            shape = schema.root.get_field(name)
-
-        fields = _to_template(context.get(f"main.{name}", {}), shape)
+        shape = get_root_shape(context.record.resource_type).get_field(name)
+        fields = to_schema_spelling(context.get(f"main.{name}", {}), shape)
         declared = mapping_or_empty(context.properties.get(name))
         return {**dict.fromkeys(declared), **fields}
 
     return Prop(read=read)
 
 
-def _to_template(value: Any, shape: Shape) -> Any:
+def get_root_shape(type_name: str) -> Shape:
+    """Return the shape of a type's properties. It is empty for an unknown type."""
+    if schema := get_schema(type_name):
+        return schema.root
+    return Shape()
+
+
+def to_schema_spelling(value: Any, shape: Shape) -> Any:
     """Give fields the schema's spelling, and drop those that no template can declare."""
     if isinstance(value, list):
-        return [_to_template(item, shape.element) for item in value]
+        return [to_schema_spelling(item, shape.element) for item in value]
     if not (isinstance(value, Mapping) and shape.properties):
         return iso_time(value)
 
@@ -42,5 +45,5 @@ def _to_template(value: Any, shape: Shape) -> Any:
     fields = {}
     for key, item in value.items():
         if name := names.get(key.lower()):
-            fields[name] = _to_template(item, shape.get_field(name))
+            fields[name] = to_schema_spelling(item, shape.get_field(name))
     return fields

@@ -36,6 +36,7 @@ from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import iter_nodes, overlaps
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.scan.resource.additions import get_definition
 from driftwarden.scan.resource.policy_copies import NO_TARGET
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.findings import strip_fingerprints
@@ -162,8 +163,11 @@ class AcceptanceMatcher:
     def _matches_child(self, accepted: Any, live: Any, path: Path) -> bool:
         """Compare an addition. If its details may be unread, missing fields count as unchanged."""
         addition = self._result.get_addition(path)
-        if addition and addition.child is None and isinstance(accepted, dict):
-            live = accepted | live
+        if addition and isinstance(accepted, dict):
+            # An earlier release may have reported a field that is omitted now.
+            accepted = get_definition(addition.collection, accepted)
+            if addition.child is None:
+                live = accepted | live
         return has_masked(accepted) == has_masked(live) and matches_definition(accepted, live)
 
     @cached_property

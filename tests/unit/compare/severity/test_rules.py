@@ -314,3 +314,13 @@ def test_controls_are_filtered_by_service(
     kind: str, path: tuple[Any, ...], state: Any, aws: Any, controls: tuple[str, ...]
 ) -> None:
     assert classify(kind, path, state, aws).controls == controls
+
+
+@pytest.mark.parametrize("type_name", ["AWS::DynamoDB::Table", "Custom::AmplifyDynamoDBTable"])
+def test_capacity_of_an_on_demand_table_is_no_quantity_at_zero(type_name: str) -> None:
+    def build_index(units: int) -> dict[str, object]:
+        return {"IndexName": "a", "ProvisionedThroughput": {"ReadCapacityUnits": units}}
+
+    table = Difference(path=("ProvisionedThroughput", "ReadCapacityUnits"), expected=5, live=0)
+    index = Difference(path=("GlobalSecondaryIndexes", "a"), expected=build_index(5), live=build_index(0))
+    assert [classify_change(item, type_name).level for item in (table, index)] == ["low", "low"]

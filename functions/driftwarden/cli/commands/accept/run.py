@@ -153,6 +153,13 @@ class _AcceptCommand:
                     continue
                 if is_within(parse_path(tracked.path), [entry.path]):
                     return logical_id, entry
+        # A stage's acceptance stays under the logical id that its deployment had at that time.
+        if tracked and tracked.suppression:
+            accepted = tracked.path, tracked.suppression.at
+            for logical_id, entries in document.resources.items():
+                for entry in entries:
+                    if (format_path(entry.path), entry.accepted_at) == accepted:
+                        return logical_id, entry
         status = self._format_command("status", stack.name, "--all")
         raise UsageError(f"This finding is not accepted. `{status}` lists the accepted ones.")
 

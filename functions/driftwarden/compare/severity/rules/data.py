@@ -61,6 +61,14 @@ RULES: Final = (
         controls=_BACKUP_CONTROLS,
     ),
     BuiltinRule(
+        id="B-ON-DEMAND",
+        types="DynamoDB::*",
+        paths="**.ProvisionedThroughput.*",
+        when=triggers.becomes("0"),
+        level=SeverityLevel.LOW,
+        reason="a table with on-demand billing has no provisioned capacity",
+    ),
+    BuiltinRule(
         id="D-PITR",
         types="DynamoDB::*",
         paths="**.PointInTimeRecoveryEnabled",

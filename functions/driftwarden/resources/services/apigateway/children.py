@@ -150,7 +150,8 @@ REST_API_CHILDREN = (
         name="Stages",
         calls=(Call("GetStages", _API, result_path="item"),),
         identity="stageName",
-        omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus"),
+        # A tool that owns the stage, such as Zappa, gives it a new deployment at each release.
+        omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus", "deploymentId"),
         declared_by=(
             DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId"),
             DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId", keys="StageName"),

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, Path, Properties
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.services.apigateway.deployment_expected import (
     build_expected_stages,
 )
@@ -46,6 +47,14 @@ def _follow_other_deployments(value: ControlledValue) -> Any:
     return value.expected
 
 
+def _identify_stage(deployment: Properties, path: Path) -> str:
+    """Identify the stage, which stays when the Serverless Framework renames the deployment at each deploy."""
+    names = [deployment.get("RestApiId"), deployment.get("StageName")]
+    if not all(names) or is_hidden(names) or path[-1] == "DeploymentId":
+        return ""
+    return "|".join(map(str, names))
+
+
 _STAGE = Expansion(
     sources=("StageName",),
     options=("StageDescription",),
@@ -58,6 +67,7 @@ _STAGE = Expansion(
             advice="only a new deployment writes the stage; restore it with `aws apigateway create-stage` "
             "or `update-stage`, or give this resource a new logical id and deploy",
             controlled_by=_follow_other_deployments,
+            get_lasting_id=_identify_stage,
         )
     },
 )

@@ -169,6 +169,7 @@ STAGE = ResourceType(
             rewritten_reason="auto-deploy creates a new deployment on every change",
             evidence="CreateStage reference: autoDeploy",
             controlled_by=accept_if(lambda value: value.is_enabled("AutoDeploy")),
+            survives_deploy=True,
         ),
         # UpdateStage ignores an empty description (cdkd's provider).
         "Description": Prop(empty="", write=_STAGE, unset=ABSENT),

@@ -130,7 +130,9 @@ INTEGRATION = ResourceType(
         ),
         "TemplateSelectionExpression": Prop(write=_INTEGRATION),
         "TimeoutInMillis": Prop(write=_INTEGRATION),
-        "TlsConfig": Prop(write=_INTEGRATION, controlled_by=_drop_unused_tls, evidence=CDKD_PROVIDER),
+        "TlsConfig": Prop(
+            write=_INTEGRATION, controlled_by=_drop_unused_tls, survives_deploy=True, evidence=CDKD_PROVIDER
+        ),
     },
     dependencies=(
         only_with(

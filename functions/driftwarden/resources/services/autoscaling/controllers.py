@@ -137,5 +137,9 @@ def _is_next_occurrence(value: ControlledValue) -> bool:
 
 SCHEDULED_ACTION = ResourceType(
     name="AWS::AutoScaling::ScheduledAction",
-    properties={"StartTime": Prop(controlled_by=accept_if(_is_next_occurrence), evidence=RECORDED)},
+    properties={
+        "StartTime": Prop(
+            controlled_by=accept_if(_is_next_occurrence), survives_deploy=True, evidence=RECORDED
+        )
+    },
 )

@@ -39,7 +39,9 @@ USER_POOL_CLIENT = ResourceType(
         ),
         "ExplicitAuthFlows": Prop(never_defaulted=True, evidence=RECORDED),
         "TokenValidityUnits": Prop(
-            controlled_by=resolve_validity_units, evidence="UpdateUserPoolClient reference"
+            controlled_by=resolve_validity_units,
+            survives_deploy=True,
+            evidence="UpdateUserPoolClient reference",
         ),
     },
     dependencies=CLIENT_DEPENDENCIES,
@@ -69,7 +71,9 @@ USER_POOL_IDENTITY_PROVIDER = ResourceType(
     reset_whole=("ProviderDetails",),
     properties={
         "AttributeMapping": Prop(initial_value=UNKNOWN, evidence=RECORDED),
-        "ProviderDetails": Prop(controlled_by=_resolve_encryption_certificate, evidence=BUG_REPORT),
+        "ProviderDetails": Prop(
+            controlled_by=_resolve_encryption_certificate, survives_deploy=True, evidence=BUG_REPORT
+        ),
     },
 )
 

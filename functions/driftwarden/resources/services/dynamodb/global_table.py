@@ -88,7 +88,10 @@ GLOBAL_TABLE = ParentType(
         ),
         "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
         "GlobalSecondaryIndexes": Prop(
-            kind=KeyedList(("IndexName",)), evidence=TERRAFORM, controlled_by=resolve_index_warm_throughput
+            kind=KeyedList(("IndexName",)),
+            evidence=TERRAFORM,
+            controlled_by=resolve_index_warm_throughput,
+            survives_deploy=True,
         ),
         "LocalSecondaryIndexes": Prop(kind=KeyedList(("IndexName",)), evidence=TERRAFORM),
         "Replicas": Prop(
@@ -112,7 +115,9 @@ GLOBAL_TABLE = ParentType(
             warn=changes.TTL_WARNING,
         ),
         "TimeToLiveSpecification.AttributeName": changes.TTL_ATTRIBUTE,
-        "WarmThroughput": Prop(controlled_by=resolve_warm_throughput, evidence=BUG_REPORT),
+        "WarmThroughput": Prop(
+            controlled_by=resolve_warm_throughput, survives_deploy=True, evidence=BUG_REPORT
+        ),
         "WriteOnDemandThroughputSettings": Prop(
             write=changes.SETTINGS,
             request_path="OnDemandThroughput",

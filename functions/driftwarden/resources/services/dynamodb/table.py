@@ -209,6 +209,7 @@ TABLE = ParentType(
             ),
             evidence=TERRAFORM,
             controlled_by=resolve_index_warm_throughput,
+            survives_deploy=True,
         ),
         "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
             "index", "Read"
@@ -307,6 +308,7 @@ TABLE = ParentType(
             rewritten_reason="DynamoDB raises it as traffic grows",
             evidence=UNDOCUMENTED,
             controlled_by=resolve_warm_throughput,
+            survives_deploy=True,
         ),
         "WarmThroughput.ReadUnitsPerSecond": _WARM_UNITS,
         "WarmThroughput.WriteUnitsPerSecond": _WARM_UNITS,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.model import ABSENT
@@ -116,6 +117,11 @@ def _read_zone_addresses(context: ResourceRead) -> Any:
     return entries or ABSENT
 
 
+_AUTOMATIC = Prop(
+    rewritten_reason="a regional gateway in automatic mode adds and removes zones as workloads change",
+    evidence="CreateNatGateway reference",
+)
+
 NAT_GATEWAY = ResourceType(
     name="AWS::EC2::NatGateway",
     deploy_inputs=("MaxDrainDurationSeconds",),
@@ -133,11 +139,11 @@ NAT_GATEWAY = ResourceType(
     ),
     uncaptured=("AvailabilityZoneAddresses", "SecondaryAllocationIds", "SecondaryPrivateIpAddresses", "Tags"),
     properties={
-        "AllocationId": Prop(response_path="NatGatewayAddresses.0.AllocationId"),
+        "AllocationId": replace(_AUTOMATIC, response_path="NatGatewayAddresses.0.AllocationId"),
         "AvailabilityMode": Prop(default="zonal", evidence="CreateNatGateway reference"),
-        "AvailabilityZoneAddresses": Prop(read=_read_zone_addresses),
+        "AvailabilityZoneAddresses": replace(_AUTOMATIC, read=_read_zone_addresses),
         "ConnectivityType": Prop(),
-        "PrivateIpAddress": Prop(response_path="NatGatewayAddresses.0.PrivateIp"),
+        "PrivateIpAddress": replace(_AUTOMATIC, response_path="NatGatewayAddresses.0.PrivateIp"),
         "SecondaryAllocationIds": Prop(read=_build_secondary_reader("AllocationId")),
         "SecondaryPrivateIpAddressCount": Prop(read=_count_secondary_addresses),
         "SecondaryPrivateIpAddresses": Prop(

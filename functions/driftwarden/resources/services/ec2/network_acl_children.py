@@ -9,6 +9,7 @@ from driftwarden.core.model import Properties
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,
+    ChildRead,
     DeclaredBy,
     Removal,
 )
@@ -20,6 +21,24 @@ from driftwarden.resources.spec.writes import Write
 
 _MAX_RULE_NUMBER: Final = 32766
 """Higher numbers are reserved for the default deny entries (CreateNetworkAclEntry reference)."""
+
+
+_DEFAULT_ACL_RANGES: Final = {100: "0.0.0.0/0", 101: "::/0"}
+"""What a VPC's default ACL allows at first, by rule number (VPC User Guide, "Default network ACL")."""
+
+
+def _is_initial_entry(entry: Child, read: ChildRead) -> bool:
+    """Recognize the final deny entries, and the entries that allow all traffic in a VPC's default ACL."""
+    if entry["RuleNumber"] > _MAX_RULE_NUMBER:
+        return True
+    if entry["RuleNumber"] not in _DEFAULT_ACL_RANGES or not read.get("main.IsDefault", False):
+        return False
+    traffic = (
+        entry.get("RuleAction"),
+        entry.get("Protocol"),
+        entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
+    )
+    return traffic == ("allow", "-1", _DEFAULT_ACL_RANGES[entry["RuleNumber"]])
 
 
 def _pair_entry_values(properties: Properties, entry: Child) -> Iterator[tuple[Any, Any]]:
@@ -62,7 +81,7 @@ NETWORK_ACL_CHILDREN = (
                 values=_pair_entry_values,
             ),
         ),
-        is_implicit=lambda entry, _: entry["RuleNumber"] > _MAX_RULE_NUMBER,
+        is_implicit=_is_initial_entry,
         created_by="CreateNetworkAclEntry",
         effect="An added entry changes which traffic is allowed",
         is_public=_allows_public_ingress,

@@ -79,6 +79,19 @@ def _drop_endpoint_id(gateway_id: str) -> Any:
     return gateway_id
 
 
+_GENERATED: Final = "templates that CloudFormation's IaC generator wrote in 2024"
+
+
+def _get_repeated_field(route: Mapping[str, Any]) -> str:
+    """If a route has one id as `GatewayId` and as `VpcEndpointId`, return the name that does not apply."""
+    target = route.get("GatewayId")
+    if not target or target != route.get("VpcEndpointId"):
+        return ""
+    if str(target).startswith("vpce-"):
+        return "GatewayId"
+    return "VpcEndpointId"
+
+
 _TARGETS: Final = (
     "CarrierGatewayId",
     "CoreNetworkArn",
@@ -123,6 +136,7 @@ def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
     }
     declared = {name: item for name, item in configured.items() if name in update.record.properties}
     targets = declared or configured
+    targets.pop(_get_repeated_field(targets), None)
     if targets.keys() == {"InstanceId", "NetworkInterfaceId"}:
         del targets["NetworkInterfaceId"]
     if len(targets) != 1:
@@ -180,7 +194,13 @@ ROUTE = ResourceType(
         "DestinationIpv6CidrBlock": Prop(read=_build_destination_reader("DestinationIpv6CidrBlock")),
         "DestinationPrefixListId": Prop(read=_build_destination_reader("DestinationPrefixListId")),
         "EgressOnlyInternetGatewayId": _TARGET,
-        "GatewayId": Prop(_drop_endpoint_id, write=_REPLACE, warn=_REROUTE_WARNING),
+        "GatewayId": Prop(
+            _drop_endpoint_id,
+            ignored_if=lambda route: _get_repeated_field(route) == "GatewayId",
+            write=_REPLACE,
+            warn=_REROUTE_WARNING,
+            evidence=_GENERATED,
+        ),
         "InstanceId": _TARGET,
         "LocalGatewayId": _TARGET,
         "NatGatewayId": _TARGET,
@@ -191,8 +211,10 @@ ROUTE = ResourceType(
         "VpcEndpointId": Prop(
             _keep_endpoint_id,
             response_path="GatewayId",
+            ignored_if=lambda route: _get_repeated_field(route) == "VpcEndpointId",
             write=_REPLACE,
             warn=_REROUTE_WARNING,
+            evidence=_GENERATED,
         ),
         "VpcPeeringConnectionId": _TARGET,
     },

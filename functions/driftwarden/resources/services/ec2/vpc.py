@@ -187,6 +187,7 @@ SUBNET = ResourceType(
             _find_active_ipv6_block,
             response_path="Ipv6CidrBlockAssociationSet",
             controlled_by=accept_attached("AWS::EC2::SubnetCidrBlock", "SubnetId", "Ipv6CidrBlock"),
+            survives_deploy=True,
             evidence="AssociateSubnetCidrBlock reference",
         ),
         "Ipv6Native": Prop(),

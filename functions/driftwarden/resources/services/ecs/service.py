@@ -178,6 +178,7 @@ SERVICE = ResourceType(
         "AvailabilityZoneRebalancing": Prop(
             write=_SERVICE,
             controlled_by=accept_new_default("DISABLED", "ENABLED"),
+            survives_deploy=True,
             evidence="ECS Developer Guide: enabled for eligible services from September 2025",
         ),
         "CapacityProviderStrategy": Prop(
@@ -210,6 +211,7 @@ SERVICE = ResourceType(
             warn=RevertWarning("tasks are stopped", decreases),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", is_service_target),
             controlled_by=accept_if(is_daemon_count),
+            survives_deploy=is_daemon_count,
             evidence="CreateService reference",
         ),
         "EnableECSManagedTags": Prop(write=_SERVICE, unset=False),
@@ -250,6 +252,7 @@ SERVICE = ResourceType(
             kind=ComparisonKind.CHOSEN,
             evidence=SCHEMA_DESCRIPTION,
             controlled_by=accept_if(is_latest_platform),
+            survives_deploy=True,
         ),
         "PropagateTags": Prop(write=_SERVICE, unset="NONE"),
         "Role": Prop(response_path="roleArn", kind=ComparisonKind.RESOURCE, evidence=SCHEMA_DESCRIPTION),

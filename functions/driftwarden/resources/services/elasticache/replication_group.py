@@ -109,7 +109,9 @@ GLOBAL_REPLICATION_GROUP = ResourceType(
     name="AWS::ElastiCache::GlobalReplicationGroup",
     properties={
         "Members": Prop(
-            controlled_by=accept_if(_has_same_members), evidence="FailoverGlobalReplicationGroup reference"
+            controlled_by=accept_if(_has_same_members),
+            survives_deploy=True,
+            evidence="FailoverGlobalReplicationGroup reference",
         )
     },
 )
@@ -124,11 +126,14 @@ REPLICATION_GROUP = ResourceType(
         "AutomaticFailoverEnabled": Prop(
             initial_value=_get_initial_failover,
             controlled_by=accept_if(_is_global_failover_setting),
+            survives_deploy=True,
             evidence=BUG_REPORT,
         ),
         "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=SCHEMA_DESCRIPTION),
         "LogDeliveryConfigurations": TERRAFORM_SET,
-        "NumCacheClusters": Prop(controlled_by=accept_if(_is_derived_node_count), evidence=BUG_REPORT),
+        "NumCacheClusters": Prop(
+            controlled_by=accept_if(_is_derived_node_count), survives_deploy=True, evidence=BUG_REPORT
+        ),
         "NumNodeGroups": Prop(autoscaled_by=scaled_by("elasticache:replication-group:NodeGroups", _is_group)),
         "PrimaryClusterId": Prop(
             controlled_by=accept_if(_is_failover_node),

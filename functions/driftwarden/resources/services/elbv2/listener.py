@@ -13,7 +13,7 @@ from driftwarden.resources.services.elbv2.listener_writes import (
     TLS_ONLY_PROPERTIES,
     TLS_PROTOCOLS,
 )
-from driftwarden.resources.spec.blue_green import resolve_forward_action
+from driftwarden.resources.spec.blue_green import resolve_forward_action, serves_same_targets
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
@@ -81,7 +81,9 @@ LISTENER = ParentType(
             warn="traffic is rerouted, which may undo an intentional traffic shift",
             refuse=RevertWarning("a listener requires DefaultActions", becomes_empty),
         ),
-        "DefaultActions.*": Prop(controlled_by=resolve_forward_action, evidence=BUG_REPORT),
+        "DefaultActions.*": Prop(
+            controlled_by=resolve_forward_action, survives_deploy=serves_same_targets, evidence=BUG_REPORT
+        ),
         "DefaultActions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "DefaultActions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "DefaultActions.*.ForwardConfig.TargetGroups": Prop(
@@ -141,7 +143,9 @@ LISTENER_RULE = ResourceType(
     name="AWS::ElasticLoadBalancingV2::ListenerRule",
     deploy_inputs=("ListenerArn",),
     properties={
-        "Actions.*": Prop(controlled_by=resolve_forward_action, evidence=BUG_REPORT),
+        "Actions.*": Prop(
+            controlled_by=resolve_forward_action, survives_deploy=serves_same_targets, evidence=BUG_REPORT
+        ),
         "Actions.*.AuthenticateCognitoConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
         "Actions.*.AuthenticateOidcConfig.OnUnauthenticatedRequest": _ON_UNAUTHENTICATED,
     },

@@ -9,7 +9,7 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.events.rule import NOT_FOUND_CODES
 from driftwarden.resources.spec.attached_policies import parse_statements
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
-from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.controllers import ControlledValue, is_undeclared
 from driftwarden.resources.spec.converters import (
     json_document,
     non_empty,
@@ -186,6 +186,7 @@ EVENT_BUS = ParentType(
             non_empty(json_document),
             never_defaulted=True,
             controlled_by=_resolve_attached_statements,
+            survives_deploy=is_undeclared,
             write=_PERMISSION,
             remove=_REMOVE_PERMISSION,
             warn="the set of accounts that can send events changes",

@@ -141,6 +141,7 @@ DB_CLUSTER = ParentType(
             warn=modify.AUTO_UPGRADE_WARNING,
             initial_value=True,
             controlled_by=accept_if(maintenance.is_member_upgrade_setting),
+            survives_deploy=True,
             evidence="CreateDBCluster reference; go-to-k/cdk-real-drift#1655 for the instances' setting",
         ),
         "AvailabilityZones": common.CLUSTER_ZONES,
@@ -204,6 +205,7 @@ DB_CLUSTER = ParentType(
         ),
         "GlobalClusterIdentifier": Prop(
             controlled_by=accept_if(global_cluster.is_declared_global_cluster),
+            survives_deploy=True,
             evidence="CreateGlobalCluster reference",
         ),
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
@@ -227,6 +229,7 @@ DB_CLUSTER = ParentType(
         "PubliclyAccessible": Prop(),
         "ReplicationSourceIdentifier": Prop(
             controlled_by=global_cluster.resolve_replication_source,
+            survives_deploy=True,
             evidence="SwitchoverGlobalCluster reference",
         ),
         "ScalingConfiguration": Prop(

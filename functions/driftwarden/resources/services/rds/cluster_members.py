@@ -51,6 +51,7 @@ def inherit_from_cluster(properties: Mapping[str, Prop]) -> dict[str, Prop]:
             result[name] = replace(
                 prop,
                 controlled_by=accept_if(partial(_is_inherited, name)),
+                survives_deploy=True,
                 evidence=prop.evidence or "ModifyDBInstance reference",
             )
     return result

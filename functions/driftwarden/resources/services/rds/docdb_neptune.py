@@ -31,7 +31,9 @@ _INSTANCE: Final[Mapping[str, Prop]] = {
         initial_value=True,
         evidence="Neptune's CreateDBInstance reference",
     ),
-    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=UNDOCUMENTED),
+    "AvailabilityZone": Prop(
+        controlled_by=accept_if(maintenance.is_zone_failover), survives_deploy=True, evidence=UNDOCUMENTED
+    ),
     "DBClusterIdentifier": Prop(),
     "DBInstanceClass": Prop(
         write=MODIFY_INSTANCE_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.INSTANCE_CLASS_WARNING

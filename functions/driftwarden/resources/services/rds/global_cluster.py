@@ -64,7 +64,7 @@ def build_global_cluster_type(name: str) -> ResourceType:
         properties={
             "EngineVersion": Prop(controlled_by=accept_if(is_automatic_upgrade), evidence=UNDOCUMENTED),
             "SourceDBClusterIdentifier": Prop(
-                controlled_by=accept_if(_is_current_writer), evidence=BUG_REPORT
+                controlled_by=accept_if(_is_current_writer), survives_deploy=True, evidence=BUG_REPORT
             ),
         },
     )

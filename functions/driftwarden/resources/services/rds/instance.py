@@ -124,6 +124,7 @@ _GP3_PERFORMANCE = Prop(
     refuse=modify.UNSET_REFUSAL,
     warn=modify.STORAGE_WARNING,
     controlled_by=accept_if(maintenance.is_gp3_performance_increase),
+    survives_deploy=True,
     evidence='RDS User Guide, "gp3 storage"',
 )
 
@@ -136,6 +137,7 @@ _PROPERTIES: Final = {
         refuse=modify.SHRINK_REFUSAL,
         warn=modify.STORAGE_GROWTH_WARNING,
         autoscaled_by=_get_storage_autoscaling_range,
+        survives_deploy=True,
         evidence="CreateDBInstance reference: MaxAllocatedStorage",
     ),
     "AssociatedRoles": common.ROLES,
@@ -154,7 +156,9 @@ _PROPERTIES: Final = {
     "AutomaticBackupReplicationRetentionPeriod": Prop(
         unreadable_reason="returned only in the backup's destination region"
     ),
-    "AvailabilityZone": Prop(controlled_by=accept_if(maintenance.is_zone_failover), evidence=BUG_REPORT),
+    "AvailabilityZone": Prop(
+        controlled_by=accept_if(maintenance.is_zone_failover), survives_deploy=True, evidence=BUG_REPORT
+    ),
     "BackupRetentionPeriod": Prop(
         write=_MODIFY_IMMEDIATELY,
         default=1,
@@ -168,6 +172,7 @@ _PROPERTIES: Final = {
         refuse=modify.UNSET_REFUSAL,
         warn=modify.CERTIFICATE_WARNING,
         controlled_by=accept_new_default("rds-ca-2019", "rds-ca-rsa2048-g1"),
+        survives_deploy=True,
         evidence='RDS User Guide, "Rotating your SSL/TLS certificate"',
     ),
     "CharacterSetName": _FROM_SOURCE,

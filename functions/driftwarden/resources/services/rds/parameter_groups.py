@@ -29,6 +29,7 @@ _PARAMETERS = {
     "Parameters": Prop(
         never_defaulted=True,
         controlled_by=_accept_switch_spellings,
+        survives_deploy=True,
         evidence="DescribeDBParameters reference: the source is user",
     )
 }

@@ -19,7 +19,7 @@ from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.controllers import accept_if, is_undeclared
 from driftwarden.resources.spec.converters import (
     ConvertFunction,
     map_items,
@@ -147,7 +147,7 @@ BUCKET = ParentType(
             remove=writes.DELETE_ENCRYPTION,
         ),
         "BucketEncryption.ServerSideEncryptionConfiguration.*.BlockedEncryptionTypes": Prop(
-            controlled_by=accept_if(rules.is_sse_c_rollout), evidence=BUG_REPORT
+            controlled_by=accept_if(rules.is_sse_c_rollout), survives_deploy=True, evidence=BUG_REPORT
         ),
         "BucketName": Prop(read=lambda context: context.id),
         "CorsConfiguration": Prop(
@@ -229,6 +229,7 @@ BUCKET = ParentType(
                 safeguard=CARRIES_TRAFFIC,
             ),
             controlled_by=custom_notifications.resolve_custom_notifications,
+            survives_deploy=is_undeclared,
             evidence="the CDK's notifications handler",
         ),
         "NotificationConfiguration.EventBridgeConfiguration.EventBridgeEnabled": Prop(

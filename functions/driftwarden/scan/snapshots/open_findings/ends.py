@@ -27,7 +27,7 @@ from driftwarden.scan.snapshots.origin import Change, DeployEvidence, find_origi
 
 _NOT_DRIFT: Final = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
 _RENUMBERED: Final = FindingEnd(FindingState.RESOLVED, "its masked path is now reported under another id")
-_DELETED: Final = FindingEnd(FindingState.RESOLVED, "the resource was deleted")
+_DELETED: Final = FindingEnd(FindingState.REMOVED, "the resource was deleted")
 
 
 def end_unread(finding: TrackedFinding, outcome: Outcome) -> FindingEnd | None:

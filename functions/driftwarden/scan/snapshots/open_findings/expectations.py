@@ -26,7 +26,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import build_stamp
 from driftwarden.scan.snapshots.document import DeployStamp
-from driftwarden.secrets.digests import digest_declaration, digest_value
+from driftwarden.secrets.digests import digest_declaration, digest_lasting_child, digest_value
 from driftwarden.state.acceptances import digest_scope
 
 
@@ -50,7 +50,7 @@ class ExpectationBuilder:
             attachments = self._digest_attachments(record, str(path[0]))
         expectation = Expectation(
             # Is it still the same physical resource?
-            resource=digest_redacted(record.physical_id, self._scanner),
+            resource=digest_lasting_child(record, path) or digest_redacted(record.physical_id, self._scanner),
             # Did a deploy change this value, the resource, or its attachments?
             declared=digest_declaration(record, path),
             deployment=deployment,

@@ -6,13 +6,14 @@ from collections.abc import Mapping
 from functools import cached_property
 
 from driftwarden.core.evidence import Expectation
+from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ResourceState
 from driftwarden.findings.model import TrackedFinding
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deployments import identify_resource
 from driftwarden.scan.snapshots.open_findings.expectations import digest_redacted
-from driftwarden.secrets.digests import digest_value
+from driftwarden.secrets.digests import digest_lasting_child, digest_value
 
 
 class ResourceLocator:
@@ -35,6 +36,9 @@ class ResourceLocator:
         if own and digest in ("", digest_value(own.physical_id)):
             return own.logical_id
 
+        if successor := self._find_lasting_child(finding, digest):
+            return successor
+
         # An id can be a secret in one scan and not in the next, so try both forms.
         if own and digest == self._digest_masked_id(own):
             # Keep the logical id unless the resource is found elsewhere. Another identity alone does not
@@ -48,6 +52,17 @@ class ResourceLocator:
         if len(matches) != 1:
             return None
         return matches[0].logical_id
+
+    def _find_lasting_child(self, finding: TrackedFinding, digest: str) -> str | None:
+        """Return the resource that defines a finding's child now, if such a child outlives its resource."""
+        if not digest:
+            return None
+        path = parse_path(finding.path)
+        records = self._records.values()
+        names = [record.logical_id for record in records if digest_lasting_child(record, path) == digest]
+        if finding.logical_id in names:
+            return finding.logical_id
+        return next(iter(names), None)
 
     def _match_masked_id(self, stored: Expectation) -> list[ResourceState]:
         """Several resources can have the same masked id, such as `orders-***`, so also match the identity."""

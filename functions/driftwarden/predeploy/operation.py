@@ -1,0 +1,107 @@
+"""Find what normal operation has changed, and a deploy can reset.
+
+Suppose that a template declares `DesiredCount: 1`, and auto scaling has raised it to 6. That is no drift, so
+a scan does not report it. But an update of the service sends 1 again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from driftwarden.compare.elements import get_element
+from driftwarden.compare.rules import get_record_context
+from driftwarden.compare.split import find_differences
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Kind, Source
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.property_paths import overlaps
+from driftwarden.keep.changes import Action, ResourceChange
+from driftwarden.predeploy.report import Decision, Verdict
+from driftwarden.resources.spec.sdk_calls import list_sdk_calls
+from driftwarden.scan.resource.rating import DifferenceRater
+from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.stack import StackScanDetails
+from driftwarden.secrets import resolve_baseline
+from driftwarden.secrets.moved import mask_moved_secrets
+
+
+def report_operation(scanner: ResourceScanner) -> ResourceScanner:
+    """Return a scanner whose comparisons do not expect the changes of normal operation."""
+    return replace(scanner, context=replace(scanner.context, reports_operation=True))
+
+
+def iter_operation_results(scan: StackScanDetails) -> Iterator[ResourceScanResult]:
+    """Yield a result for each resource that normal operation has changed, with only those differences."""
+    scanner = scan.scanner
+    rater = DifferenceRater(scanner)
+    has_sdk_calls = any(list_sdk_calls(scanner.context))
+    for scanned in scan.results:
+        rules = get_record_context(scanned.record).rules
+        if scanned.live is None or not (has_sdk_calls or rules.controlled_by or rules.autoscaled_by):
+            continue
+        result = _compare_with_template(scanner, scanned)
+        rated = tuple(
+            replace(item, severity=rater.rate(result, item), printed_path=result.mask_path(item))
+            for item in result.differences
+        )
+        if rated:
+            yield replace(result, differences=rated)
+
+
+def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult) -> ResourceScanResult:
+    """Keep the differences that only a controller explains. A deploy sends the template, not a capture."""
+    live = scanned.live or {}
+    record = replace(scanned.record, observed=None, template_paths=())
+    baseline = resolve_baseline(record, scanner.state, scanner.resolver, live=live)
+    edits = (*scanned.differences, *find_differences(record, baseline.values, live, scanner.context))
+    edited_paths = [item.path for item in edits]
+
+    differences = []
+    for item in find_differences(record, baseline.values, live, report_operation(scanner).context):
+        if not overlaps(item.path, edited_paths) and _is_written_by_deploy(record, item):
+            differences.append(replace(item, source=Source.TEMPLATE))
+    return replace(
+        scanned,
+        record=record,
+        resolved_baseline=mask_moved_secrets(baseline, record.resource_type, live),
+        differences=tuple(differences),
+        findings=(),
+        copies={},
+    )
+
+
+def _is_written_by_deploy(record: ResourceState, difference: Difference) -> bool:
+    """Match a declared value, or an undeclared one that a controller added, such as a canary's weights."""
+    if difference.kind is Kind.MODIFIED:
+        return True
+    return overlaps(difference.path, get_record_context(record).rules.controlled_by)
+
+
+def explain_reset(
+    old: ResourceState, difference: Difference, change: ResourceChange | None, decision: Decision
+) -> Decision | None:
+    """Return the decision about a change of normal operation, or None if the deploy does not reset it.
+
+    Args:
+        old: The deployed resource.
+        difference: What normal operation has changed.
+        change: What the deploy does to the resource. None if that is unknown.
+        decision: What the deploy would do to a manual edit of the value.
+    """
+    if decision.verdict in (Verdict.ADOPTED, Verdict.STAYS):
+        return None
+    if change and _is_given_up(old, difference, change):
+        return None
+    return Decision(decision.verdict, f"normal operation set the live value; {decision.reason}")
+
+
+def _is_given_up(old: ResourceState, difference: Difference, change: ResourceChange) -> bool:
+    """Return whether the new template omits the resource, or now leaves the value to its controller."""
+    if change.record is None:
+        return True
+    before, after = (
+        get_element(old.resource_type, record.properties, difference.path) for record in (old, change.record)
+    )
+    return change.action is Action.UPDATE and before is not ABSENT and after is ABSENT

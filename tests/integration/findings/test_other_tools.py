@@ -1,0 +1,126 @@
+"""Stacks of the Serverless Framework, Zappa and Amplify."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ResourceState
+from driftwarden.secrets.digests import digest_lasting_child
+from driftwarden.state.acceptances import AcceptanceEntry, _digest_scope
+from tests.support.cloudformation.account import Account
+
+Scanner = Callable[..., list[Any]]
+TRACING = ("DefinedStages", "prod", "TracingEnabled")
+DEPLOYMENT = "AWS::ApiGateway::Deployment"
+
+
+@pytest.fixture
+def api(account: Account) -> str:
+    client = account.client("apigateway")
+    api_id: str = client.create_rest_api(name="shop")["id"]
+    root = client.get_resources(restApiId=api_id)["items"][0]["id"]
+    method = {"restApiId": api_id, "resourceId": root, "httpMethod": "GET"}
+    client.put_method(**method, authorizationType="AWS_IAM")
+    client.put_integration(**method, type="MOCK")
+    return api_id
+
+
+def release(account: Account, api: str, number: int, stage: str = "prod") -> None:
+    """Deploy as the Serverless Framework does: under a new logical id, and then turn on tracing."""
+    client = account.client("apigateway")
+    deployment = client.create_deployment(restApiId=api, stageName=stage)["id"]
+    declared = {"RestApiId": api, "StageName": stage}
+    account.cfn.deploy("Shop", {f"Deployment{number}": (DEPLOYMENT, deployment, declared)})
+    tracing = {"op": "replace", "path": "/tracingEnabled", "value": "true"}
+    client.update_stage(restApiId=api, stageName=stage, patchOperations=[tracing])
+
+
+def accept(account: Account, finding_id: str, *options: str) -> None:
+    result = account.run("accept", finding_id, "--yes", *options)
+    assert result.status == 0, result.output
+
+
+def test_open_finding_of_a_stage_follows_its_renamed_deployment(
+    account: Account, api: str, run_scanner: Scanner
+) -> None:
+    release(account, api, 1)
+    assert len(run_scanner()) == 1
+    release(account, api, 2)
+    assert run_scanner() == []
+    assert account.find_drift() == [f"Deployment2:{format_path(TRACING)}"]
+
+
+def test_acceptance_follows_a_stage_until_it_is_withdrawn(
+    account: Account, api: str, run_scanner: Scanner
+) -> None:
+    release(account, api, 1)
+    (alert,) = run_scanner()
+    accept(account, alert["findings"][0]["id"], "--reason", "the framework sets it")
+    run_scanner()
+    release(account, api, 2)
+    assert run_scanner() == []
+
+    (finding,) = account.scan().findings
+    assert finding.suppression
+    accept(account, finding.id, "--withdraw")
+    assert account.find_drift() == [f"Deployment2:{format_path(TRACING)}"]
+
+
+def test_acceptance_of_an_earlier_release_still_applies_to_a_stage() -> None:
+    properties = {"RestApiId": "api", "StageName": "prod"}
+    record = ResourceState(logical_id="A", resource_type=DEPLOYMENT, physical_id="d1", properties=properties)
+    entry = AcceptanceEntry(
+        path=TRACING,
+        accepted_by="alice",
+        accepted_at="2026-12-01T00:00:00Z",
+        declaration_digest=_digest_scope(record, "d1", TRACING),
+    )
+    assert not entry.is_redeclared(record)
+
+    other_api = replace(record, properties=properties | {"RestApiId": "other"})
+    assert digest_lasting_child(record, TRACING) != digest_lasting_child(other_api, TRACING)
+    assert not digest_lasting_child(record, ("DefinedStages", "prod", "DeploymentId"))
+
+
+def test_amplify_table_is_read_as_a_table(account: Account) -> None:
+    tables = account.client("dynamodb")
+    tables.create_table(
+        TableName="Todo",
+        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+        StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
+        DeletionProtectionEnabled=True,
+        Tags=[{"Key": "created-by", "Value": "amplify"}],
+    )
+    declared = {
+        "ServiceToken": "token",
+        "tableName": "Todo",
+        "attributeDefinitions": [{"attributeName": "id", "attributeType": "S"}],
+        "keySchema": [{"attributeName": "id", "keyType": "HASH"}],
+        "billingMode": "PAY_PER_REQUEST",
+        "sseSpecification": {"sseEnabled": False},
+        "streamSpecification": {"streamViewType": "NEW_AND_OLD_IMAGES"},
+        "deletionProtectionEnabled": True,
+        "replaceTableUponGsiUpdate": False,
+    }
+    account.cfn.deploy("Shop", {"Todo": ("Custom::AmplifyDynamoDBTable", "Todo", declared)})
+    report = account.scan()
+    assert (report.findings, [(item.outcome, item.gaps) for item in report.resources]) == (
+        (),
+        [("clean", ())],
+    )
+
+    tables.update_table(TableName="Todo", DeletionProtectionEnabled=False)
+    (finding,) = account.scan().findings
+    assert (finding.path, finding.severity.level) == (("DeletionProtectionEnabled",), "high")
+    account.run("drift", "Shop", "--revert", "--yes")
+    assert not tables.describe_table(TableName="Todo")["Table"]["DeletionProtectionEnabled"]
+
+    tables.delete_table(TableName="Todo")
+    assert [finding.kind for finding in account.scan().findings] == ["deleted"]
