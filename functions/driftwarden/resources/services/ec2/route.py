@@ -129,7 +129,7 @@ def _select_target(update: ResourceUpdate) -> tuple[str, Any]:
     Among the drifted targets with an expected value, those in the template take precedence. EC2 returns an
     instance together with its network interface, so that pair counts as the instance.
     """
-    configured = {
+    configured: dict[str, Any] = {
         name: update.get_desired(name)
         for name in _ALL_TARGETS
         if name in update.drifted and not update.is_unset(name)
